@@ -23,6 +23,7 @@ inside() {
   export PRYVD_REQUIRE_ALL=1
   run Pryvd.Tests Outside.Proxy || failed=1
   run EndToEnd CertificateBackoffTests || failed=1
+  run EndToEnd DnsProviderTests || failed=1
   exit $failed
 }
 

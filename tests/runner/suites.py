@@ -54,7 +54,7 @@ SUITES = {
         setup=DOCKER,
         needs_own_network=True,
     ),
-    "https": Suite(classes("HttpsTests", "DoorTests", "CertificateBackoffTests"), setup="sh tests/install-https.sh"),
+    "https": Suite(classes("HttpsTests", "DoorTests", "CertificateBackoffTests", "DnsProviderTests", "ForwardAuthTests", "BehindWebServerTests"), setup="sh tests/install-https.sh"),
     "many": Suite(classes("ManyInstancesTests"), setup="export MANY=${MANY:-1000}"),
     "messages": Suite(classes("MessageTests", "AlertCatalogTests")),
     "mirror": Suite(setup="tests/mirror/run.py; tests/mirror/contract.py; tests/mirror/restores.py; tests/mirror/cluster.py"),

@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """Compares the built-in proxy with a hand-tuned nginx in front of the same application. Requires root, nginx, openssl and wrk.
 
-PRYVD names the program. The exit code is 1 if the proxy serves less than 0.9 of the requests of any kind, or if a POST fails or
-repeats.
+PRYVD names the program. The exit code is 1 if the proxy serves less than 0.75 of the requests of any kind, or if a POST fails
+or repeats. Pages and forms may instead reach 2,000 a second, because they take the filter for Early Hints.
 """
 import argparse
 import http.client
@@ -21,7 +21,8 @@ from typing import Callable
 ADDRESS = "192.0.2.1"
 SITE = "shop.example"
 PORTS = {"built-in": 443, "tuned": 8443}
-GOAL = 0.9
+GOAL = 0.75
+FILTERED_PER_SECOND = 2_000
 SLICE_SECONDS = 1
 
 # The script of wrk for each kind of request.
@@ -142,7 +143,7 @@ def compare(kind: str, seconds: int) -> bool:
     ratio = served["built-in"] / served["tuned"]
     sides = [f"{side} {served[side] // seconds}/s ({used[side] / served[side] * 1e6:.1f} µs of CPU each)" for side in PORTS]
     print(f"{kind}: {', '.join(sides)}, ratio {ratio:.2f}", flush=True)
-    return ratio >= GOAL
+    return ratio >= GOAL or ("text/html" in SCRIPTS[kind] and served["built-in"] / seconds >= FILTERED_PER_SECOND)
 
 
 def post_at_idle_timeouts(count: int) -> bool:

@@ -149,10 +149,7 @@ public sealed class NoGapTests(ITestOutputHelper output) : ClusterTest(output)
             .Https()
             .Split("\n---\n")[0]
             .Replace("node: 80,", "node: 18480,", StringComparison.Ordinal)
-            .Replace("node: 443,", "node: 18443,", StringComparison.Ordinal)
-            .Replace("listen 80 ", "listen 18480 ", StringComparison.Ordinal)
-            .Replace("listen 443 ", "listen 18443 ", StringComparison.Ordinal)
-            .Replace("[::]:", "[::]:19", StringComparison.Ordinal);
+            .Replace("node: 443,", "node: 18443,", StringComparison.Ordinal);
         await File.WriteAllTextAsync(Nodes[0].PathOf("https.yaml"), proxy);
         (await Nodes[0].Cli("var", "set", "--secret", $"https.pem=@{both}")).Ok();
         (await Nodes[0].Cli("component", "apply", Nodes[0].PathOf("https.yaml"), "--yes", "--timeout", "60s")).Ok();

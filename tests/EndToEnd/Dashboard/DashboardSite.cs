@@ -76,7 +76,8 @@ public sealed class DashboardSite(IMessageSink sink) : IAsyncLifetime
     }
 
     /// <summary>Name resolution is disabled, so that the browser can only reach this machine.</summary>
-    public static Task<IBrowser> LaunchAsync() =>
+    /// <param name="hosts">The rule for all host names.</param>
+    public static Task<IBrowser> LaunchAsync(string hosts = "~NOTFOUND") =>
         Puppeteer.LaunchAsync(
             new LaunchOptions
             {
@@ -91,7 +92,7 @@ public sealed class DashboardSite(IMessageSink sink) : IAsyncLifetime
                     "--disable-background-networking",
                     "--disable-component-update",
                     "--ignore-certificate-errors",
-                    "--host-resolver-rules=\"MAP * ~NOTFOUND, EXCLUDE 127.0.0.1\"",
+                    $"--host-resolver-rules=\"MAP * {hosts}, EXCLUDE 127.0.0.1\"",
                 ],
             }
         );

@@ -9,6 +9,42 @@ public sealed class CertificateCheckTests
     private readonly FakeAuthority _authority = new();
 
     [Fact]
+    public void With_a_DNS_provider_wildcards_and_unreachable_names_get_a_certificate()
+    {
+        var authority = new FakeAuthority { DnsProvider = "rfc2136-1", NotRouted = ["internal.test", "a.wild.test"] };
+
+        Assert.Equal(["*.wild.test internal.test"], authority.Check("*.wild.test a.wild.test internal.test"));
+        Assert.True(authority.IsServed("a.wild.test"));
+    }
+
+    [Fact]
+    public void A_name_outside_the_zones_of_the_DNS_provider_is_proven_over_HTTP()
+    {
+        var authority = new FakeAuthority { DnsProvider = "rfc2136-1" };
+
+        Assert.Equal(["shop.test", "shop.test"], authority.Check("shop.test"));
+        Assert.True(authority.IsServed("shop.test"));
+    }
+
+    [Fact]
+    public void Other_settings_of_the_DNS_provider_end_the_backoff()
+    {
+        var authority = new FakeAuthority
+        {
+            DnsProvider = "rfc2136-1",
+            NotRouted = ["a.test"],
+            Refuses = ["a.test"],
+        };
+        Assert.Contains(Enumerable.Range(0, 10), _ => authority.Check("a.test").Count == 0);
+        authority.Refuses = [];
+        Assert.Empty(authority.Check("a.test"));
+
+        authority.DnsProvider = "rfc2136-2";
+
+        Assert.Single(authority.Check("a.test"));
+    }
+
+    [Fact]
     public void A_certificate_is_renewed_after_two_thirds_of_its_lifetime()
     {
         Assert.Equal([0, 60 * 24, 120 * 24], HoursWithOrders(days: 150).ToList());

@@ -21,6 +21,8 @@ internal sealed class FakeAuthority : ICertificateTools
 
     public HashSet<string> NotRouted { get; set; } = [];
 
+    public string? DnsProvider { get; set; }
+
     public Action AfterChange { get; set; } = () => { };
 
     /// <summary>Returns the names in each order that the check placed.</summary>
@@ -98,6 +100,7 @@ internal sealed class FakeAuthority : ICertificateTools
     private CertificateInputs Inputs(string prefix, string routes) =>
         new(prefix, "https://authority.test")
         {
+            DnsProvider = DnsProvider,
             Routes = Words(routes),
             Current = Stored($"{prefix}.pem"),
             Previous = Stored($"{prefix}.previous.pem"),

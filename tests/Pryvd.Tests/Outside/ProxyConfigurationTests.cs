@@ -144,6 +144,20 @@ public sealed class ProxyConfigurationTests : IAsyncLifetime
         Assert.Equal("qa.example ", await Loader().RenderAsync(files.Single(file => file.Path == "namespaces/routes"), default));
     }
 
+    [Fact]
+    public async Task A_proxy_that_does_not_know_about_rules_gets_no_target_of_their_host_name()
+    {
+        Run("wiki", "wiki.example: http, wiki.example/admin: { port: http, allow: 10.0.0.1 }");
+        const string template =
+            "{% for route in routes %}{{ route.host }} {{ route.targets.size }} {{ route.paths.size }} {{ route.has_root }},{% endfor %}";
+        var loader = Loader();
+        var file = loader.Assignment.Spec.Files.Single(file => file.Path == "routes.conf") with { Template = template };
+        var listed = ComponentMessages.ToProto(Pryvd.Model.Components.RouteTable.Build(World.State)[1]);
+
+        Assert.Equal("shop.example 1 0 true,wiki.example 0 0 false,", await loader.RenderAsync(file, default));
+        Assert.Equal((0, 0, 1), (listed.Targets.Count, listed.Paths.Count, listed.WithRules.Paths.Count));
+    }
+
     private static string HostOf(int length) =>
         string.Concat(Enumerable.Range(0, length).Select(at => at % 50 == 49 && at < length - 1 ? '.' : 'a'));
 
@@ -155,7 +169,15 @@ public sealed class ProxyConfigurationTests : IAsyncLifetime
         List<string> destinations = ["http"];
         if (prefix != "{user}.")
         {
+            const string headers =
+                "[Authorization, X-Forwarded-Uri, remote-user, Remote-User, Xxxxxxxx-Auth-Request-Preferred-Username]";
             destinations.Add("{ port: http, sticky: true }");
+            destinations.Add(
+                $"{{ port: http, allow: [0.0.0.0/0, '::1', '::1'], strip_prefix: {(path == "" ? "false" : "true")} }}"
+            );
+            destinations.Add(
+                $"{{ port: http, forward_auth: {{ route: shop.example, path: '/a?b=%2f&c', headers: {headers} }} }}"
+            );
         }
 
         if (prefix + path == "")

@@ -62,11 +62,24 @@ internal sealed class CertificateFiles(string folder)
     private CertificateInputs ReadInputs(string prefix, string subfolder) =>
         new(prefix, Server)
         {
+            DnsProvider = FindDnsProvider(),
             Routes = ReadWords($"{subfolder}/routes"),
             Current = Parse(Read($"{subfolder}/https.pem")),
             Previous = Parse(Read($"{subfolder}/previous.pem")),
             Refused = [.. RefusedName.Parse(Read($"{subfolder}/backoff"))],
         };
+
+    /// <summary>Other settings give another result, which ends the backoff. A component that was exported earlier lacks the files.</summary>
+    private string? FindDnsProvider()
+    {
+        if (!File.Exists(Path.Combine(folder, "dns-provider")) || ReadWords("dns-provider") is not [var name, ..])
+        {
+            return null;
+        }
+
+        var hash = SHA256.HashData(File.ReadAllBytes(Path.Combine(folder, "dns-env")));
+        return $"{name}-{Convert.ToHexStringLower(hash)[..6]}";
+    }
 
     private string[] ReadWords(string name) => Read(name).Split([' ', '\t', '\r', '\n'], StringSplitOptions.RemoveEmptyEntries);
 

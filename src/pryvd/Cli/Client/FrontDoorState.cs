@@ -1,7 +1,9 @@
+using Grpc.Core;
 using Pryv.V1;
 using Pryvd.Cli.Parsing;
 using Pryvd.Hosting;
 using Pryvd.Model;
+using Pryvd.Summaries;
 
 namespace Pryvd.Cli.Client;
 
@@ -29,6 +31,20 @@ internal static class FrontDoorState
                 string.Join('\n', reply.Problems),
                 "nothing was changed; fix the problem and run the command again"
             );
+        }
+    }
+
+    /// <summary>Returns null if HTTPS is not enabled.</summary>
+    public static async Task<ProxyPorts?> PortsAsync(Call call)
+    {
+        try
+        {
+            var proxy = await ComponentChange.Get(call, FrontDoorFile.Proxy);
+            return ServiceSummaries.SpecOf(proxy) is { } spec ? ProxyPorts.From(spec) : null;
+        }
+        catch (RpcException missing) when (missing.StatusCode == StatusCode.NotFound)
+        {
+            return null;
         }
     }
 

@@ -167,19 +167,23 @@ internal static class ComponentJson
         };
 
     public static JsonObject Routes(ListRoutesReply reply) =>
-        new() { ["routes"] = JsonText.Array(reply.Routes, route => new JsonObject
+        new() { ["routes"] = JsonText.Array(reply.Routes, RouteJson), ["applied_index"] = reply.AppliedIndex };
+
+    private static JsonObject RouteJson(Route route) =>
+        new()
+        {
+            ["host"] = route.Host,
+            ["targets"] = JsonText.Array(route.Targets, Target),
+            ["redirect"] = route.Redirect,
+            ["sticky"] = route.Sticky,
+            ["paths"] = JsonText.Array(route.Paths, path => new JsonObject
             {
-                ["host"] = route.Host,
-                ["targets"] = JsonText.Array(route.Targets, Target),
-                ["redirect"] = route.Redirect,
-                ["sticky"] = route.Sticky,
-                ["paths"] = JsonText.Array(route.Paths, path => new JsonObject
-                {
-                    ["path"] = path.Path,
-                    ["targets"] = JsonText.Array(path.Targets, Target),
-                    ["sticky"] = path.Sticky,
-                }),
-            }), ["applied_index"] = reply.AppliedIndex };
+                ["path"] = path.Path,
+                ["targets"] = JsonText.Array(path.Targets, Target),
+                ["sticky"] = path.Sticky,
+            }),
+            ["with_rules"] = route.WithRules is null ? null : RouteJson(route.WithRules),
+        };
 
     private static JsonObject Target(RouteTarget target) =>
         new()

@@ -2,6 +2,7 @@ using System.CommandLine;
 using Pryvd.Backup;
 using Pryvd.Cli.Client;
 using Pryvd.Cli.Parsing;
+using Pryvd.Hosting;
 using Pryvd.Model.Receivers;
 
 namespace Pryvd.Cli.Setup;
@@ -25,6 +26,8 @@ internal sealed class ProtectionOptions
         HelpName = "FILE",
     };
 
+    private readonly Option<ProxyPorts?> _proxyPorts = ProxyPortsOption.Create();
+
     private readonly Option<string> _backups = new("--backups")
     {
         Description = "Run 'backup setup' with this location",
@@ -45,12 +48,24 @@ internal sealed class ProtectionOptions
     };
 
     public IEnumerable<Option> All =>
-        [_https, _server, _serverCa, _backups, _backupEnvironment, _notify, _mail.Server, _mail.User, _mail.PasswordFile];
+        [
+            _https,
+            _server,
+            _serverCa,
+            _proxyPorts,
+            _backups,
+            _backupEnvironment,
+            _notify,
+            _mail.Server,
+            _mail.User,
+            _mail.PasswordFile,
+        ];
 
     /// <summary>Checks the options, and returns the commands that carry them out. Each command can be repeated.</summary>
     public async Task<List<string[]>> ReadCommandsAsync(Call call)
     {
         Require(call, _https, (call.Value(_server) ?? call.Value(_serverCa)) is not null, "--https-server and --https-server-ca");
+        Require(call, _https, call.Value(_proxyPorts) is not null, ProxyPortsOption.Name);
         Require(call, _backups, call.Value(_backupEnvironment) is [_, ..], "--backup-env");
         Require(call, _notify, _mail.HasMailOptions(call), "--smtp");
         List<string[]> commands = [];
@@ -68,6 +83,7 @@ internal sealed class ProtectionOptions
                 email,
                 .. Repeat("--server", [call.Value(_server)]),
                 .. Repeat("--server-ca", [call.Value(_serverCa)]),
+                .. Repeat(ProxyPortsOption.Name, [call.Value(_proxyPorts)?.ToString()]),
             ]);
         }
 

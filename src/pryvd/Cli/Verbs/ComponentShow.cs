@@ -149,7 +149,9 @@ internal static class ComponentShow
                 ? []
                 : (await call.Read(options => call.Daemon.Routes.ListRoutesAsync(new ListRoutesRequest(), options))).Routes;
         var lines = sites
-            .Select(site => Describe(site, routes.FirstOrDefault(route => route.Host == site.Host)))
+            .Select(site =>
+                Describe(site, routes.Select(route => route.WithRules ?? route).FirstOrDefault(route => route.Host == site.Host))
+            )
             .Concat(reply.MachineLoss)
             .ToList();
         if (reply.Component.Safety?.BackupInterval is { } interval)

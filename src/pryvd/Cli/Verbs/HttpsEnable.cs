@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
 using Pryv.V1;
+using Pryvd.Cli.Certificates;
 using Pryvd.Cli.Client;
 using Pryvd.Cli.Formatting;
 using Pryvd.Cli.Parsing;
@@ -32,23 +33,38 @@ internal static class HttpsEnable
         {
             Description = "Replace components named proxy and certificates that differ from the built-in ones",
         };
+        var proxyPorts = ProxyPortsOption.Create();
+        var dns = new DnsProviderOptions();
         var yes = Flags.Yes();
         return new Verb(
             "enable",
             "Serve the host names of all routes over HTTPS on every node, with certificates that renew automatically",
             "pryvd https enable you@your-domain.org",
+            "pryvd https enable you@your-domain.org --dns-provider hetzner --dns-env-file hetzner.env",
             "pryvd https enable ops@example.com --server https://ca.example/acme/directory --server-ca ca.pem"
         )
         {
             email,
             server,
             serverCa,
+            dns.Provider,
+            dns.EnvironmentFile,
+            proxyPorts,
             replace,
             yes,
         }.WithAction(globals, async call =>
         {
             var settings = await SettingsAsync(call, call.Value(email), call.Value(server), call.Value(serverCa));
-            var file = new ComponentFile { Name = FrontDoorFile.Name, Yaml = FrontDoorFile.Read() };
+            settings.AddRange(await dns.ReadAsync(call));
+            var ports = call.Value(proxyPorts) ?? await FrontDoorState.PortsAsync(call) ?? ProxyPorts.Default;
+            Option<string>[] repeated = [server, serverCa, dns.Provider, dns.EnvironmentFile];
+            await FreeProxyPorts.RequireAsync(call, ports, CommandLine(call, call.Value(email), repeated));
+            if (ports.Http != ProxyPorts.Default.Http)
+            {
+                settings.Add(await TrustOwnMachineAsync(call));
+            }
+
+            var file = new ComponentFile { Name = FrontDoorFile.Name, Yaml = FrontDoorFile.Read(ports) };
             var request = new PlanComponentsRequest { Files = { file } };
             var plan = await call.Read(options => call.Daemon.Components.PlanComponentsAsync(request, options));
             if (!call.Value(replace))
@@ -60,11 +76,11 @@ internal static class HttpsEnable
             await Question.Confirm(
                 call,
                 call.Value(yes),
-                "Every node will run nginx on the ports 80 and 443. nginx, lego and curl are installed where they are missing.\n"
+                $"Every node will run nginx on the ports {ports.Http} and {ports.Https}. nginx, lego and curl are installed where they are missing.\n"
                     + $"You accept the terms of service of {call.Value(server) ?? "the certificate authority, by default Let's Encrypt"}."
             );
             await VarSet.Send(call, new SetVarsRequest { Scope = ScopeText.Default, Vars = { settings } });
-            await ApplyAsync(call, file, plan);
+            await ApplyAsync(call, file, plan, ports);
         });
     }
 
@@ -114,6 +130,22 @@ internal static class HttpsEnable
         return settings;
     }
 
+    private static string CommandLine(Call call, string email, IEnumerable<Option<string>> options)
+    {
+        var given = options
+            .Where(option => call.Value(option) is not null)
+            .Select(option => $" {option.Name} {call.Value(option)}");
+        return Visible.Sanitize($"pryvd https enable {email}{string.Concat(given)}");
+    }
+
+    /// <summary>The web server in front of the proxy names each visitor and the scheme in its headers.</summary>
+    private static async Task<VarAssignment> TrustOwnMachineAsync(Call call)
+    {
+        const string key = "https.behind";
+        var trusted = (await FrontDoorState.VariableAsync(call, key) ?? "").Split(' ', StringSplitOptions.RemoveEmptyEntries);
+        return Assignment(key, string.Join(' ', trusted.Union(["127.0.0.1", "::1"])));
+    }
+
     private static async Task RequireProgramsAsync(Call call)
     {
         // An operator who has supplied a certificate may not want any to be requested.
@@ -142,7 +174,7 @@ internal static class HttpsEnable
         }
     }
 
-    private static async Task ApplyAsync(Call call, ComponentFile file, PlanComponentsReply plan)
+    private static async Task ApplyAsync(Call call, ComponentFile file, PlanComponentsReply plan, ProxyPorts ports)
     {
         var request = new ApplyComponentsRequest { Files = { file }, SeenVersions = { plan.Versions } };
         var reply = await call.Write(request, options => call.Daemon.Components.ApplyComponentsAsync(request, options));
@@ -151,7 +183,10 @@ internal static class HttpsEnable
         await new HealthyWait(call).Run(new Dictionary<string, long> { [FrontDoorFile.Proxy] = reply.Versions[0] });
         call.Output.Print(
             ApplyFlow.ToJson(reply, isHealthy: true),
-            "HTTPS is enabled. The host name of a route gets its certificate as soon as its DNS record points to a node.",
+            ports.Http == ProxyPorts.Default.Http
+                ? "HTTPS is enabled. The host name of a route gets its certificate as soon as its DNS record points to a node."
+                : $"The proxy runs. Let the web server pass requests to http://127.0.0.1:{ports.Http}, with the headers Host, "
+                    + "X-Forwarded-For and X-Forwarded-Proto.",
             "'pryvd https status' shows each name."
         );
     }

@@ -108,7 +108,8 @@ internal static class HttpsStatus
             CertificateStatus.Ok => "",
             Pending => "not checked yet; see 'pryvd logs certificates'",
             CertificateStatus.NotRouted => "does not reach the proxies; point its DNS record to a node, and open port 80",
-            CertificateStatus.Wildcard => "a wildcard needs a DNS challenge and an entry in https.hosts; see https.md",
+            CertificateStatus.Wildcard =>
+                "a wildcard needs a DNS provider, or a delegated name and an entry in https.hosts; see https.md",
             CertificateStatus.Refused => $"refused by the certificate authority: {name.Detail}",
             CertificateStatus.Limited => $"not requested, because {name.Detail}; a wildcard certificate has no such limit",
             _ => $"the request failed: {name.Detail}",

@@ -16,7 +16,7 @@ internal static class RouteList
         {
             var reply = await call.Read(options => call.Daemon.Routes.ListRoutesAsync(new ListRoutesRequest(), options));
             var table = new TextTable("HOST", "INSTANCE", "ADDRESS", "NODE");
-            foreach (var route in reply.Routes)
+            foreach (var route in reply.Routes.Select(listed => listed.WithRules ?? listed))
             {
                 if (route.Redirect.Length > 0)
                 {

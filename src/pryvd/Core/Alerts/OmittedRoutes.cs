@@ -1,6 +1,7 @@
 using Pryvd.Model;
 using Pryvd.Model.Alerts;
 using Pryvd.Model.Components;
+using Pryvd.Model.Networking;
 
 namespace Pryvd.Alerts;
 
@@ -17,8 +18,21 @@ internal static class OmittedRoutes
         where routes.Key == space
         select Describe([.. routes]);
 
-    private static IEnumerable<IGrouping<string, OmittedRoute>> ByNamespace(ClusterState state) =>
-        ProxyRoutes.From(state, RouteTable.Build(state)).Omitted.GroupBy(route => route.Namespace);
+    private static IEnumerable<IGrouping<string, OmittedRoute>> ByNamespace(ClusterState state)
+    {
+        var routes = ProxyRoutes.From(state, RouteTable.Build(state));
+        const string reason =
+            "the component proxy does not apply its rules; 'pryvd https enable EMAIL --replace' restores the built-in one";
+        var unread =
+            from route in routes.Served
+            where route.HasRules && IgnoresRules(state)
+            select new OmittedRoute(route.Namespace, route.Host, reason);
+        return routes.Omitted.Concat(unread).GroupBy(route => route.Namespace);
+    }
+
+    private static bool IgnoresRules(ClusterState state) =>
+        state.Running.Components.GetValueOrDefault(ServingNodes.Proxy) is { } proxy
+        && !proxy.Spec.Files.Any(file => file.Template.Contains("with_rules", StringComparison.Ordinal));
 
     private static string Describe(List<OmittedRoute> routes)
     {

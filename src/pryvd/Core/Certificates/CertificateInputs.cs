@@ -10,6 +10,9 @@ internal sealed record CertificateInputs(string Prefix, string Server)
 
     public IReadOnlyList<string> Routes { get; init; } = [];
 
+    /// <summary>Identifies the DNS provider and its settings, or is null. With one, no name needs to reach the proxies.</summary>
+    public string? DnsProvider { get; init; }
+
     public IssuedCertificate Current { get; init; } = IssuedCertificate.None;
 
     /// <summary>The proxies serve this certificate for the names that the current one has lost.</summary>

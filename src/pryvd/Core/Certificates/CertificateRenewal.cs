@@ -57,22 +57,30 @@ internal sealed class CertificateRenewal(CertificateInputs inputs, ICertificateT
 
     private OrderResult Order(List<string> names)
     {
-        var order = tools.Order(names, Challenge.Http);
+        var (first, second) = inputs.DnsProvider is null ? (Challenge.Http, Challenge.Dns) : (Challenge.Dns, Challenge.Http);
+        var order = tools.Order(names, first);
         if (order.IsAccountUnknown && !_hasRegisteredAgain)
         {
             _hasRegisteredAgain = true;
             tools.ForgetAccount();
-            order = tools.Order(names, Challenge.Http);
+            order = tools.Order(names, first);
         }
 
-        // A name beside a wildcard may be delegated for DNS challenges, and not be reachable over HTTP.
-        var mayWorkOverDns =
-            order is { Certificate: null, FailedChallenges.Count: > 0 }
-            && names.Exists(IssuedCertificate.IsWildcard)
-            && !order.FailedChallenges.Any(IssuedCertificate.IsWildcard);
+        var failed = order.FailedChallenges;
+        if (order.Certificate is not null || failed.Count == 0 || failed.Any(IssuedCertificate.IsWildcard))
+        {
+            return order;
+        }
+
+        // A name beside a wildcard may be delegated for DNS challenges, and not be reachable over HTTP. A name that reaches the
+        // proxies may be in a zone that the DNS provider does not have.
+        var mayWork =
+            second == Challenge.Dns
+                ? names.Exists(IssuedCertificate.IsWildcard)
+                : failed.Any(name => tools.IsRouted(name, retries: 0));
 
         // If the second order fails too, the errors of the first one count.
-        return mayWorkOverDns ? order with { Certificate = tools.Order(names, Challenge.Dns).Certificate } : order;
+        return mayWork ? order with { Certificate = tools.Order(names, second).Certificate } : order;
     }
 
     private void Install(IssuedCertificate issued)

@@ -22,7 +22,8 @@ internal sealed class NameSelection(CertificateInputs inputs, ICertificateTools 
     /// <summary>Returns the names that can still get a certificate. Those that the current certificate has come first.</summary>
     public List<string> Select()
     {
-        var hosts = inputs.Hosts.Except(_problems.Keys).ToList();
+        var wildcards = inputs.DnsProvider is null ? [] : inputs.Routes.Where(IssuedCertificate.IsWildcard);
+        var hosts = inputs.Hosts.Union(wildcards).Except(_problems.Keys).ToList();
 
         // An authority refuses names that a wildcard in the same order covers.
         var routes = inputs.Routes.Where(route => !hosts.Contains(IssuedCertificate.WildcardFor(route)));
@@ -97,7 +98,7 @@ internal sealed class NameSelection(CertificateInputs inputs, ICertificateTools 
 
     private bool CheckRoute(string host)
     {
-        if (_routed.Contains(host))
+        if (inputs.DnsProvider is not null || _routed.Contains(host))
         {
             return true;
         }
@@ -120,7 +121,7 @@ internal sealed class NameSelection(CertificateInputs inputs, ICertificateTools 
     }
 
     private string CircumstancesOf(string host) =>
-        $"{(tools.IsRouted(host, retries: 0) ? "routed" : "not_routed")},{inputs.Server}";
+        $"{inputs.DnsProvider ?? (tools.IsRouted(host, retries: 0) ? "routed" : "not_routed")},{inputs.Server}";
 
     private void Exclude(string host, string state, string detail = "") =>
         _problems[host] = new CertificateStatus(host, state, 0, detail);

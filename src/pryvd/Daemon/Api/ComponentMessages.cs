@@ -193,6 +193,9 @@ internal static class ComponentMessages
         };
 
     public static Pryv.V1.Route ToProto(Route route) =>
+        route.HasRules ? new Pryv.V1.Route { Host = route.Host, WithRules = WithTargets(route) } : WithTargets(route);
+
+    private static Pryv.V1.Route WithTargets(Route route) =>
         new()
         {
             Host = route.Host,

@@ -1,4 +1,3 @@
-using System.Net;
 using Pryvd.Identity;
 using Pryvd.Model;
 using Pryvd.Model.Components;
@@ -24,6 +23,8 @@ internal static class FrontDoorVars
         "https.proxy_protocol",
         "https.email",
         "https.server",
+        "https.dns_provider",
+        "https.dns_env",
     ];
 
     /// <summary>Returns an error message, or null if the value is valid or the proxies do not use the variable.</summary>
@@ -40,7 +41,7 @@ internal static class FrontDoorVars
                     + "in PEM format.",
             "https.behind"
             or "https.proxy_protocol"
-                when !ExtraVar.Unquote(json).Split(' ', StringSplitOptions.RemoveEmptyEntries).All(IsNetwork) =>
+                when !ExtraVar.Unquote(json).Split(' ', StringSplitOptions.RemoveEmptyEntries).All(AddressRange.IsValid) =>
                 $"{key} was not changed: the value must be addresses or networks, separated by spaces, such as 10.0.0.0/8.",
             _ when HostLogins.HostOf(key) is not null && HostLogins.Validate(name.Scope, json) is { } error =>
                 $"{key} was not changed: {error}.",
@@ -108,14 +109,5 @@ internal static class FrontDoorVars
             ? $"The component proxy ignores {name.Key}, because it is not the current built-in one. Give {host} a route of its "
                 + "own, or run 'pryvd https enable EMAIL --replace'."
             : null;
-    }
-
-    /// <summary>.NET also reads 10.1 as an address, and accepts a zone or brackets. nginx does not.</summary>
-    private static bool IsNetwork(string text)
-    {
-        var address = text.Split('/')[0];
-        return (IPAddress.TryParse(text, out _) || IPNetwork.TryParse(text, out _))
-            && address.AsSpan().IndexOfAny('%', '[') < 0
-            && (address.Contains(':') || address.Count('.') == 3);
     }
 }

@@ -1,14 +1,17 @@
 using Grpc.Core;
 using Pryv.V1;
+using Pryvd.Guard.Native;
 using Pryvd.Hosting;
 using Pryvd.Membership;
+using InstanceState = Pryvd.Model.Components.InstanceState;
 
 namespace Pryvd.Api;
 
-/// <summary>Runs a <see cref="ProgramPreflight"/> on the nodes.</summary>
+/// <summary>Runs a <see cref="ProgramPreflight"/> on the nodes, and checks that the ports of the proxy are free there.</summary>
 internal sealed class NodePrograms(NodeHost host, TestProgramsRequest request, CancellationToken cancel)
 {
     private const int MaxOutputBytes = 64 << 10;
+    private const int MaxPorts = 2;
 
     public async Task<TestProgramsReply> TestAllAsync()
     {
@@ -16,7 +19,11 @@ internal sealed class NodePrograms(NodeHost host, TestProgramsRequest request, C
         var replies = await Task.WhenAll(
             nodes.Where(node => !node.IsUnresponsive && node.Role != Model.NodeRole.Witness).Select(TestAsync)
         );
-        return new TestProgramsReply { Problems = { replies.SelectMany(reply => reply.Problems) } };
+        return new TestProgramsReply
+        {
+            Problems = { replies.SelectMany(reply => reply.Problems) },
+            TakenPorts = { replies.SelectMany(reply => reply.TakenPorts) },
+        };
     }
 
     public async Task<TestProgramsReply> TestHereAsync()
@@ -32,7 +39,45 @@ internal sealed class NodePrograms(NodeHost host, TestProgramsRequest request, C
             cancel
         );
         var problems = error is null ? preflight.Problems(output) : [$"the check of the available packages {error}."];
-        return new TestProgramsReply { Problems = { problems.Select(problem => $"{name}: {problem}") } };
+        var reply = new TestProgramsReply { Problems = { problems.Select(problem => $"{name}: {problem}") } };
+        foreach (var port in request.ProxyPorts.Take(MaxPorts))
+        {
+            if (await FindOwnerAsync(port) is { } owner)
+            {
+                reply.TakenPorts.Add($"On {name}, port {port} is taken by {owner}.");
+            }
+        }
+
+        return reply;
+    }
+
+    /// <summary>Returns null if the port is free, or if the proxy has it.</summary>
+    private async Task<string?> FindOwnerAsync(int port)
+    {
+        var session = host.RequireSession();
+        var running = session.Store.Read().State.Running;
+        var holder = running
+            .Assignments.On(new Model.NodeId(session.NodeId))
+            .FirstOrDefault(assignment => assignment.Spec.Ports.Any(own => own.Fixed == port));
+        if (holder is not null && holder.Instance.Component != FrontDoorFile.Proxy)
+        {
+            return $"the project {holder.Spec.ProjectName}";
+        }
+
+        var hasProxy = holder is { Wanted: true } && running.StatusOf(holder)?.State != InstanceState.Backoff;
+        if (hasProxy || !Listeners.IsTaken(port))
+        {
+            return null;
+        }
+
+        // The daemon may not inspect the processes of other users, but its commands may.
+        var (sockets, _) = await host.Workloads.RunCommandAsync(
+            ["/usr/bin/env", "ss", "-Hltnp", $"sport = :{port}"],
+            ProgramPreflight.Timeout,
+            MaxOutputBytes,
+            cancel
+        );
+        return sockets.Split('"') is [_, var program, _, ..] ? $"the program {program}" : "another program";
     }
 
     private async Task<TestProgramsReply> TestAsync(Model.Node node)

@@ -32,14 +32,18 @@ internal sealed class FrontDoorUpkeep(MemberSession session, TimeProvider clock)
     /// </summary>
     private static readonly TimeSpan MaxRetryDelay = TimeSpan.FromHours(1);
 
-    private static readonly string[] InputKeys = ["https.email", "https.hosts", "https.server", "https.server_ca", "https.pem"];
+    private static readonly string[] InputKeys =
+    [
+        "https.email",
+        "https.hosts",
+        "https.server",
+        "https.server_ca",
+        "https.pem",
+        "https.dns_provider",
+        "https.dns_env",
+    ];
 
-    private static readonly Lazy<IReadOnlyList<string>> BuiltInSpecs = new(() =>
-    {
-        var file = new SpecFile(FrontDoorFile.Name, FrontDoorFile.Read(), new Dictionary<string, ArtifactInfo>());
-        return [.. SpecFiles.Read([file]).Specs.Select(SpecJson.Write)];
-    });
-
+    private (ProxyPorts Ports, IReadOnlyList<string> Specs)? _builtIn;
     private long? _lastRound;
     private string? _checkedInputs;
     private long _lastCheck;
@@ -74,7 +78,8 @@ internal sealed class FrontDoorUpkeep(MemberSession session, TimeProvider clock)
     {
         // Do not upgrade the HTTPS components while nodes run different pryvd versions. Otherwise each new leader would replace
         // the components with its own built-in version.
-        var builtIn = FrontDoorFile.Fingerprint(BuiltInSpecs.Value);
+        var specs = BuiltInSpecs(ProxyPorts.From(state.Running.Components[FrontDoorFile.Proxy].Spec));
+        var builtIn = FrontDoorFile.Fingerprint(specs);
         if (recorded == builtIn || state.Nodes.Active.Any(node => node.Version != LocalNodeInfo.Version))
         {
             return;
@@ -89,7 +94,7 @@ internal sealed class FrontDoorUpkeep(MemberSession session, TimeProvider clock)
         var cause = $"update of the HTTPS components to pryvd {LocalNodeInfo.Version}";
         if (current == recorded)
         {
-            var writes = components.Zip(BuiltInSpecs.Value, (component, spec) => new ComponentWrite
+            var writes = components.Zip(specs, (component, spec) => new ComponentWrite
                 {
                     Name = component.Name,
                     SpecJson = spec,
@@ -107,6 +112,17 @@ internal sealed class FrontDoorUpkeep(MemberSession session, TimeProvider clock)
             Json = ByteString.CopyFromUtf8(JsonValue.Create(builtIn).ToJsonString()),
         };
         await ProposeAsync(cause, envelope => envelope.SetVars = new SetVars { Writes = { record } });
+    }
+
+    private IReadOnlyList<string> BuiltInSpecs(ProxyPorts ports)
+    {
+        if (_builtIn?.Ports != ports)
+        {
+            var file = new SpecFile(FrontDoorFile.Name, FrontDoorFile.Read(ports), new Dictionary<string, ArtifactInfo>());
+            _builtIn = (ports, [.. SpecFiles.Read([file]).Specs.Select(SpecJson.Write)]);
+        }
+
+        return _builtIn!.Value.Specs;
     }
 
     private async Task CheckCertificatesAsync(ClusterState state)

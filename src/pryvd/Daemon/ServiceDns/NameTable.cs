@@ -72,6 +72,13 @@ internal sealed class NameTable
                 var target in route.Targets.Count > 0 ? route.Targets : route.AllTargets.DistinctBy(target => target.Instance)
             )
             {
+                // A proxy that learns the port from an SRV record would serve it without the rules.
+                if (route.HasRules)
+                {
+                    GetOrAdd(host).Addresses.UnionWith(addresses[target.NodeHost]);
+                    continue;
+                }
+
                 Add(host, target, state.Running.Assignments.Find(target.Instance)?.Spec, addresses[target.NodeHost]);
             }
 

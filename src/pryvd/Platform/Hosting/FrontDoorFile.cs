@@ -23,6 +23,10 @@ internal static partial class FrontDoorFile
     /// <summary>Returns the file with all <see cref="Components"/>.</summary>
     public static string Read() => string.Join("---\n", Components.Select(Read));
 
+    /// <summary>On other ports than the usual ones, the proxy stands behind a web server, and visitors need not reach it.</summary>
+    public static string Read(ProxyPorts ports) =>
+        Read().Replace(PortsEntry(ProxyPorts.Default), PortsEntry(ports), StringComparison.Ordinal);
+
     /// <summary>Returns the file of one component, with the content of the files that it names.</summary>
     public static string Read(string component) =>
         FileReference()
@@ -36,6 +40,12 @@ internal static partial class FrontDoorFile
     /// <param name="specs">The component specs as JSON, in the order of <see cref="Components"/>.</param>
     public static string Fingerprint(IEnumerable<string> specs) =>
         Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(string.Join('\n', specs))));
+
+    private static string PortsEntry(ProxyPorts ports)
+    {
+        static string Entry(int port, int usual) => $"{{ node: {port}, public: {(port == usual ? "true" : "false")} }}";
+        return $"http: {Entry(ports.Http, ProxyPorts.Default.Http)}, https: {Entry(ports.Https, ProxyPorts.Default.Https)}";
+    }
 
     private static string ReadResource(string component, string file)
     {

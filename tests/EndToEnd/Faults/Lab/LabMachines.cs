@@ -74,6 +74,18 @@ public sealed class LabMachines : IDisposable
         Run(host, "sh", "-c", script, program);
     }
 
+    /// <summary>Gives one host a /usr/local/sbin of its own, with the program under test.</summary>
+    public void InstallPryvd(int host)
+    {
+        const string script = """
+            set -e
+            [ "$(readlink /proc/self/ns/mnt)" != "$(readlink /proc/$PPID/ns/mnt)" ]
+            mount -t tmpfs none /usr/local/sbin
+            ln -s "$0" /usr/local/sbin/pryvd
+            """;
+        Run(host, "sh", "-c", script, PryvdProgram.Binary);
+    }
+
     /// <summary>
     /// Clears what the kernel of a host that was powered off would have forgotten, and plugs the host in again.
     /// </summary>

@@ -1,3 +1,5 @@
+using System.Diagnostics;
+using System.Security.Cryptography;
 using System.Text.RegularExpressions;
 using Pryvd.Specs;
 using Pryvd.Tests.Api;
@@ -43,9 +45,8 @@ public sealed class ProxyBehaviourTests
         Assert.Equal(2 * kinds.Length, CountDirectRequests(site));
     }
 
-    /// <summary>Before version 1.29, nginx needs the filter for hints, which a busy site uses only after it has sent some.</summary>
     [ProgramFact("nginx")]
-    public async Task A_busy_site_serves_its_pages_directly_until_it_sends_Early_Hints()
+    public async Task The_first_pages_with_Early_Hints_load_on_a_busy_site()
     {
         await using var site = new ProxySite();
         site.Set("cluster", "https.login.staff.example", "ana:secret");
@@ -54,38 +55,14 @@ public sealed class ProxyBehaviourTests
         var page = stranger with { Headers = [.. stranger.Headers, ("Authorization", "Basic YW5hOnNlY3JldA==")] };
         var form = page with { Method = "POST", ContentBytes = 10 };
 
-        async Task<bool> LoadAsync(int hints)
+        foreach (var hints in Enumerable.Repeat(0, 10).Append(1))
         {
             var visits = Enumerable.Range(0, 60).Select(number => (number % 2 == 0 ? page : form) with { Hints = hints });
             var exchanges = await Task.WhenAll(visits.Append(stranger).Select(site.SendAsync));
+
             Assert.Equal(401, exchanges[^1].Status);
-            return exchanges[..^1].All(exchange => exchange is { Status: 200, Arrivals.Count: 1 });
+            Assert.All(exchanges[..^1], exchange => Assert.Equal((200, 1), (exchange.Status, exchange.Arrivals.Count)));
         }
-
-        await Within.UntilAsync(async () => await LoadAsync(hints: 0) && CountDirectRequests(site) > 60, TimeSpan.FromMinutes(2));
-        await Within.UntilAsync(() => LoadAsync(hints: 1), TimeSpan.FromMinutes(1));
-
-        Assert.True(await LoadAsync(hints: 1));
-    }
-
-    [ProgramFact("nginx")]
-    public async Task The_first_page_with_Early_Hints_loads_on_a_busy_site_after_a_deploy()
-    {
-        await using var site = new ProxySite();
-        await StartAsync(site);
-        var page = Shop with { Protocol = Protocol.Http2, Headers = [("Accept", "text/html")] };
-        await Within.UntilAsync(
-            async () =>
-            {
-                await Task.WhenAll(Enumerable.Repeat(page, 60).Select(site.SendAsync));
-                return CountDirectRequests(site) > 60;
-            },
-            TimeSpan.FromMinutes(2)
-        );
-
-        await site.Proxy.ReloadAsync();
-
-        Assert.Equal(200, (await site.SendAsync(page with { Hints = 1 })).Status);
     }
 
     /// <summary>Before version 1.29, nginx would leave the response to a HEAD with Early Hints to the connection's next request.</summary>
@@ -143,11 +120,118 @@ public sealed class ProxyBehaviourTests
         string[] methods = ["GET", "HEAD", "DELETE", "POST"];
 
         var waiting = methods.Select(method => site.SendAsync(new Visit("late.example", method))).ToList();
-        var upload = await site.SendAsync(new Visit("late.example", "PUT") { ContentBytes = 10 });
+        var upload = await site.SendAsync(new Visit("late.example", "PUT") { ContentBytes = 100_000 });
         await site.Application.ListenAsync(site.Address(2), 9103);
 
         Assert.Equal(503, upload.Status);
         Assert.Equal(methods, (await Task.WhenAll(waiting)).Select(exchange => Assert.Single(exchange.Arrivals).Method));
+    }
+
+    [ProgramFact("nginx")]
+    public async Task Any_request_waits_until_its_route_has_a_target_and_arrives_once()
+    {
+        await using var site = new ProxySite();
+        site.Run("late", ProxySite.MovedPort + 1, "late.example: http", "n2");
+        site.Run("stream", ProxySite.GrpcPort, "grpc.example: http", "n2");
+        Array.ForEach(["late", "stream"], name => site.World.Report(name, 0, "unhealthy"));
+        await StartAsync(site);
+        await site.Application.ListenAsync(site.Address(2), ProxySite.MovedPort + 1);
+        var get = new Visit("late.example");
+        Visit[] visits =
+        [
+            get,
+            get with
+            {
+                Protocol = Protocol.Http2,
+                Headers = [("Accept", "text/html")],
+                Hints = 1,
+            },
+            get with
+            {
+                Method = "DELETE",
+            },
+            get with
+            {
+                Method = "PUT",
+                ContentBytes = 10,
+            },
+            get with
+            {
+                Method = "PUT",
+                ContentBytes = 300_000,
+                AnnouncesLength = false,
+                Pauses = true,
+            },
+            get with
+            {
+                Method = "POST",
+                ContentBytes = 1_000_000,
+                Protocol = Protocol.Http2,
+            },
+            new("grpc.example", "POST")
+            {
+                Protocol = Protocol.Grpc,
+                ContentBytes = 70_000,
+                AnnouncesLength = false,
+            },
+        ];
+
+        var waiting = visits.Select(site.SendAsync).ToList();
+        await site.ReloadAsync();
+        Assert.DoesNotContain(waiting, exchange => exchange.IsCompleted);
+        Array.ForEach(["late", "stream"], name => site.World.Report(name, 0, "healthy"));
+        await site.Proxy.ReloadAsync();
+
+        Assert.All(await Task.WhenAll(waiting), exchange =>
+        {
+            Assert.True(exchange.Status == 200, $"{exchange.Visit}: {exchange.Status} {site.Proxy.Output}");
+            var arrival = Assert.Single(exchange.Arrivals);
+            var content = SHA256.HashData(Visit.Bytes(exchange.Visit.ContentBytes ?? 0));
+            Assert.Equal((exchange.Visit.Method, Convert.ToHexString(content)), (arrival.Method, arrival.Content));
+        });
+    }
+
+    /// <summary>The shortest of several delays counts, because a busy machine can only add to it.</summary>
+    [ProgramFact("nginx")]
+    public async Task A_waiting_request_goes_on_as_soon_as_its_target_listens()
+    {
+        await using var site = new ProxySite();
+        var ports = Enumerable.Range(9110, 5).ToList();
+        ports.ForEach(port => site.Run($"late{port}", port, $"late{port}.example: http", "n2"));
+        await StartAsync(site);
+
+        var delays = new List<TimeSpan>();
+        foreach (var port in ports)
+        {
+            var waiting = site.SendAsync(new Visit($"late{port}.example"));
+            Assert.Equal(503, (await site.SendAsync(new Visit($"late{port}.example", "PUT") { ContentBytes = 100_000 })).Status);
+            await site.Proxy.ReloadAsync();
+            await site.Application.ListenAsync(site.Address(2), port);
+            var listensSince = Stopwatch.GetTimestamp();
+            Assert.Equal(200, (await waiting).Status);
+            delays.Add(Stopwatch.GetElapsedTime(listensSince));
+        }
+
+        Assert.InRange(delays.Min().TotalMilliseconds, 0, 100);
+    }
+
+    /// <summary>Only the second proxy is reloaded, as if the daemon of the first one were down.</summary>
+    [ProgramFact("nginx")]
+    public async Task After_its_wait_a_request_goes_to_another_proxy_or_gets_the_away_page()
+    {
+        await using var site = new ProxySite();
+        site.Run("late", 9103, "late.example: http", "n2");
+        site.Run("dead", 9104, "dead.example: http", "n2");
+        site.World.Report("late", 0, "unhealthy");
+        await StartAsync(site);
+        await site.Application.ListenAsync(site.Address(2), 9103);
+        site.World.Report("late", 0, "healthy");
+        await site.Second.ReloadAsync();
+        Visit[] visits = [new("late.example", "DELETE"), new("late.example", "POST") { ContentBytes = 10 }, new("dead.example")];
+
+        var exchanges = await Task.WhenAll(visits.Select(site.SendAsync));
+
+        Assert.Equal([(200, 1), (200, 1), (503, 0)], exchanges.Select(exchange => (exchange.Status, exchange.Arrivals.Count)));
     }
 
     [ProgramFact("nginx")]

@@ -22,6 +22,7 @@ public sealed class ProxyDifferentialTests
         .. "X-Forwarded-For X_Forwarded_For X-Real-IP X_Real-IP X-Forwarded-Host X-Forwarded_Proto X-Forwarded-Port".Split(' '),
         .. "Forwarded X-Forwarded-Prefix X-Original-URL X_Rewrite_URL True-Client-IP CF-Connecting-IP Proxy".Split(' '),
         .. "Pryvd-Login Pryvd_Login Pryvd-Method Pryvd_Method Pryvd-Waits Pryvd_Waits Pryvd-Passed Pryvd_Passed".Split(' '),
+        .. "Pryvd-Checked Pryvd_Checked X_Forwarded-Prefix".Split(' '),
     ];
 
     /// <summary>Each connection has its own.</summary>

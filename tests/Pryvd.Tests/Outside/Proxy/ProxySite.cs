@@ -27,7 +27,6 @@ internal sealed partial class ProxySite : IAsyncDisposable
     public const int MovedPort = 9102;
 
     private readonly string _network = $"127.{Random.Shared.Next(64, 250)}.{Random.Shared.Next(256)}";
-    private readonly RunningProxy _second = new();
 
     public ProxySite()
     {
@@ -51,6 +50,8 @@ internal sealed partial class ProxySite : IAsyncDisposable
 
     public RunningProxy Proxy { get; } = new();
 
+    public RunningProxy Second { get; } = new();
+
     public RecordingApplication Application { get; } = new();
 
     public string Visitor => Address(9);
@@ -72,7 +73,7 @@ internal sealed partial class ProxySite : IAsyncDisposable
         await Application.ListenAsync(Address(2), MovedPort);
         await Application.ListenAsync(Address(2), GrpcPort, HttpProtocols.Http2);
         await StartFirstAsync(Proxy);
-        await _second.StartAsync(World, 1, text => Adapt(text, 2), Address(2), HttpPort);
+        await Second.StartAsync(World, 1, text => Adapt(text, 2), Address(2), HttpPort);
     }
 
     public Task StartFirstAsync(RunningProxy proxy) =>
@@ -83,6 +84,12 @@ internal sealed partial class ProxySite : IAsyncDisposable
             Address(1),
             HttpPort
         );
+
+    public async Task ReloadAsync()
+    {
+        await Second.ReloadAsync();
+        await Proxy.ReloadAsync();
+    }
 
     public Task<Exchange> SendAsync(Visit visit) => SendAsync(visit, "https", 1, HttpsPort);
 
@@ -100,7 +107,7 @@ internal sealed partial class ProxySite : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await Proxy.DisposeAsync();
-        await _second.DisposeAsync();
+        await Second.DisposeAsync();
         await Application.DisposeAsync();
     }
 
@@ -115,8 +122,8 @@ internal sealed partial class ProxySite : IAsyncDisposable
         var relay = Address(20 + node);
         return Ipv6Listener()
             .Replace(text, "")
-            .Replace("listen 80 ", $"listen {Address(node)}:{HttpPort} ", StringComparison.Ordinal)
-            .Replace("listen 443 ", $"listen {Address(node)}:{HttpsPort} ", StringComparison.Ordinal)
+            .Replace($"listen {HttpPort} ", $"listen {Address(node)}:{HttpPort} ", StringComparison.Ordinal)
+            .Replace($"listen {HttpsPort} ", $"listen {Address(node)}:{HttpsPort} ", StringComparison.Ordinal)
             .Replace("listen 74", $"listen {Address(node)}:74", StringComparison.Ordinal)
             .Replace("127.0.0.1", Address(10 + node), StringComparison.Ordinal)
             .Replace("127.254.0.1", Address(30 + node), StringComparison.Ordinal)

@@ -25,28 +25,24 @@ internal sealed class RunningProxy : IAsyncDisposable
 
     private string Files { get; set; } = "";
 
+    private Func<Task> Render { get; set; } = () => Task.CompletedTask;
+
     /// <param name="adapt">Moves the addresses in a rendered file to those of the test.</param>
     public async Task StartAsync(NetworkWorld world, int ordinal, Func<string, string> adapt, string address, int port)
     {
         var proxy = world.Records.Assigned("proxy", ordinal);
         var paths = new AgentPaths(_folder.In("data"));
         var self = new AgentSelf(proxy.Node, "run", $"n{ordinal + 1}", "", address, _folder.In("socket"), paths);
-        var loader = new ConfigurationLoader(proxy, new TemplateData(world.State, self, previous: null), SecretCache.Masked);
         Files = paths.FilesOf(proxy.Instance);
         Data = Directory.CreateDirectory(paths.DataOf(proxy)).FullName;
         File.SetUnixFileMode(Data, (UnixFileMode)0b111_000_000);
         File.SetUnixFileMode(_folder.Path, (UnixFileMode)0b111_101_101);
-        var temporary = "client_body proxy fastcgi uwsgi scgi".Split(' ').Select(kind => $"{kind}_temp_path {Data}/{kind};");
-        foreach (var file in proxy.Spec.Files)
-        {
-            var path = Path.Combine(Files, file.Path);
-            var text = adapt(await loader.RenderAsync(file, CancellationToken.None))
-                .Replace("worker_processes auto", "worker_processes 2", StringComparison.Ordinal)
-                .Replace("\nhttp {", $"\nhttp {{ {string.Concat(temporary)}", StringComparison.Ordinal);
-            Directory.CreateDirectory(Path.GetDirectoryName(path)!);
-            await File.WriteAllTextAsync(path, text);
-        }
-
+        Render = () =>
+            RenderAsync(
+                new ConfigurationLoader(proxy, new TemplateData(world.State, self, previous: null), SecretCache.Masked),
+                adapt
+            );
+        await Render();
         _nginx = RunScript();
         _nginx.ErrorDataReceived += (_, line) => _output.Enqueue(line.Data ?? "");
         _nginx.BeginErrorReadLine();
@@ -58,14 +54,13 @@ internal sealed class RunningProxy : IAsyncDisposable
         }
     }
 
-    /// <summary>Returns when the new workers have taken over.</summary>
+    /// <summary>Renders the files from the current state, and reloads them.</summary>
     public async Task ReloadAsync()
     {
-        var old = Workers();
+        await Render();
         using var script = RunScript("reload");
         await script.WaitForExitAsync();
         Assert.True(script.ExitCode == 0, await script.StandardError.ReadToEndAsync());
-        await Within.UntilAsync(() => !Workers().Intersect(old).Any(), TimeSpan.FromMinutes(1));
     }
 
     public async ValueTask DisposeAsync()
@@ -80,6 +75,20 @@ internal sealed class RunningProxy : IAsyncDisposable
         _folder.Dispose();
     }
 
+    private async Task RenderAsync(ConfigurationLoader loader, Func<string, string> adapt)
+    {
+        var temporary = "client_body proxy fastcgi uwsgi scgi".Split(' ').Select(kind => $"{kind}_temp_path {Data}/{kind};");
+        foreach (var file in loader.Assignment.Spec.Files)
+        {
+            var path = Path.Combine(Files, file.Path);
+            var text = adapt(await loader.RenderAsync(file, CancellationToken.None))
+                .Replace("worker_processes auto", "worker_processes 2", StringComparison.Ordinal)
+                .Replace("\nhttp {", $"\nhttp {{ {string.Concat(temporary)}", StringComparison.Ordinal);
+            Directory.CreateDirectory(Path.GetDirectoryName(path)!);
+            await File.WriteAllTextAsync(path, text);
+        }
+    }
+
     private Process RunScript(params string[] arguments) =>
         Process.Start(
             new ProcessStartInfo("sh", ["-eu", $"{Files}/start.sh", .. arguments])
@@ -88,12 +97,6 @@ internal sealed class RunningProxy : IAsyncDisposable
                 RedirectStandardError = true,
             }
         )!;
-
-    private string[] Workers()
-    {
-        var master = File.ReadAllText($"{Data}/nginx.pid").Trim();
-        return File.ReadAllText($"/proc/{master}/task/{master}/children").Split(' ', StringSplitOptions.RemoveEmptyEntries);
-    }
 
     private static async Task<bool> ListensAsync(string address, int port)
     {

@@ -21,6 +21,11 @@ internal sealed record ProxyRoutes(IReadOnlyList<Route> Served, IReadOnlyList<Om
     private const int HostBytes = 1_000;
     private const int PathBytes = 500;
     private const int TargetBytes = 120;
+    private const int RestrictionBytes = 600;
+    private const int NetworkBytes = 50;
+    private const int ForwardAuthBytes = 3_500;
+    private const int AuthHeaderBytes = 300;
+    private const int HeaderSpellingBytes = 130;
 
     /// <summary>Proxies that operators have derived from an earlier built-in one have these locations.</summary>
     private static readonly string[] ReservedPaths = ["/away.html", "/.pryvd-home"];
@@ -40,8 +45,15 @@ internal sealed record ProxyRoutes(IReadOnlyList<Route> Served, IReadOnlyList<Om
     {
         var omitted = new List<OmittedRoute>();
         var valid = new List<Route>();
-        foreach (var route in HostLogins.Attach(state, table))
+        var withLogins = HostLogins.Attach(state, table).ToList();
+        var services = new AuthServices(withLogins);
+        foreach (var route in withLogins.Select(services.Attach))
         {
+            omitted.AddRange(
+                from missing in services.FindMissing(route)
+                let reason = $"its forward_auth names {Clip.To(missing, 64)}, which is not a route that it can ask; deploy that service"
+                select new OmittedRoute(route.Namespace, route.Host, reason)
+            );
             if ((FindHostError(route.Host) ?? FindNameClash(route)) is { } error)
             {
                 omitted.Add(new OmittedRoute(route.Namespace, route.Host, error));
@@ -105,13 +117,24 @@ internal sealed record ProxyRoutes(IReadOnlyList<Route> Served, IReadOnlyList<Om
         return excess;
     }
 
+    private static long BytesOf(RouteRules rules)
+    {
+        var bytes = rules == RouteRules.None ? 0 : RestrictionBytes;
+        bytes += rules.Login.Sum(login => login.Length) + (NetworkBytes * rules.Allow.Count);
+        return rules.ForwardAuth is { } auth
+            ? bytes + ForwardAuthBytes + auth.Headers.Sum(header => AuthHeaderBytes + (HeaderSpellingBytes << header.Count('-')))
+            : bytes;
+    }
+
     private static long BytesOf(Route route)
     {
         var bytes =
             HostBytes
             + route.Host.Length
             + route.Redirect.Length
-            + route.Paths.Sum(path => PathBytes + (2L * path.Path.Length))
+            + route.Paths.Sum(path => PathBytes + ((path.Rules == RouteRules.None ? 2L : 20L) * path.Path.Length))
+            + route.AllRules.Sum(BytesOf)
+            + (TargetBytes * (route.AuthTargets.Count + route.Paths.Sum(path => path.AuthTargets.Count)))
             + route.Logins.Sum(login => 3L * login.Size)
             + route.AllTargets.Sum(target => TargetBytes + (long)target.Instance.Component.Length);
         return HostPattern.IsPerUser(route.Host) ? 3 * bytes : bytes;

@@ -21,6 +21,7 @@ public static class RouteTable
     {
         var hosts = new SortedDictionary<string, SortedDictionary<string, List<RouteTarget>>>(StringComparer.Ordinal);
         var declared = new Dictionary<string, RouteSpec>(StringComparer.Ordinal);
+        var rules = new RulesInUse();
         var owners = new Dictionary<string, string>(StringComparer.Ordinal);
         foreach (var component in state.Running.Components.Values.Where(item => !item.Deleting && includes(item.Name)))
         {
@@ -30,6 +31,7 @@ public static class RouteTable
                 {
                     GetOrAddTargets(hosts, host, route.Path);
                     declared.TryAdd(host + route.Path, route);
+                    rules.Declare(host + route.Path, component.Name, route.Rules);
                     owners.TryAdd(host, component.Name);
                 }
             }
@@ -37,7 +39,7 @@ public static class RouteTable
 
         foreach (var assignment in state.Running.Assignments.All.Where(item => includes(item.Instance.Component)))
         {
-            Add(hosts, state, assignment, proxyNode);
+            Add(hosts, rules, state, assignment, proxyNode);
         }
 
         return
@@ -51,8 +53,10 @@ public static class RouteTable
                         .Select(path => new RoutePath(path.Key, path.Value)
                         {
                             IsSticky = declared.GetValueOrDefault(host.Key + path.Key) is { IsSticky: true },
+                            Rules = rules.For(host.Key + path.Key),
                         }),
                 ],
+                Rules = rules.For(host.Key),
                 HasRoot = host.Value.ContainsKey(""),
                 IsSticky = declared.GetValueOrDefault(host.Key) is { IsSticky: true },
                 Redirect = declared.GetValueOrDefault(host.Key)?.Redirect ?? "",
@@ -75,6 +79,7 @@ public static class RouteTable
 
     private static void Add(
         SortedDictionary<string, SortedDictionary<string, List<RouteTarget>>> hosts,
+        RulesInUse rules,
         ClusterState state,
         Assignment assignment,
         NodeId? proxyNode
@@ -99,10 +104,16 @@ public static class RouteTable
             select (route, number);
         foreach (var (route, number) in served)
         {
+            var host = HostPattern.ForInstance(route.Host, assignment.Instance);
+            if (!rules.Admit(host + route.Path, assignment.Instance.Component, route.Rules))
+            {
+                continue;
+            }
+
             // Check whether the port is bound to specific node addresses. Such a port is not reachable at the node's address in
             // the private network.
             var hasAddress = assignment.Spec.Ports.Any(port => port.Name == route.Port && port.Address.Length > 0);
-            GetOrAddTargets(hosts, HostPattern.ForInstance(route.Host, assignment.Instance), route.Path)
+            GetOrAddTargets(hosts, host, route.Path)
                 .Add(
                     new RouteTarget(
                         assignment.Instance,
@@ -146,6 +157,33 @@ public static class RouteTable
         state.Running.IsServing(assignment) && MayServe(node);
 
     private static bool MayServe(Node node) => !node.IsUnresponsive && !node.IsRemoved;
+
+    /// <summary>
+    /// Chooses the rules of each route. New rules apply at once, and removed ones until the last instance with them has left.
+    /// </summary>
+    private sealed class RulesInUse
+    {
+        private readonly Dictionary<string, RouteRules> _byRoute = new(StringComparer.Ordinal);
+        private readonly Dictionary<(string Route, string Component), RouteRules> _declared = [];
+
+        public RouteRules For(string route) => _byRoute.GetValueOrDefault(route, RouteRules.None);
+
+        public void Declare(string route, string component, RouteRules rules)
+        {
+            if (rules != RouteRules.None)
+            {
+                _declared[(route, component)] = rules;
+                _byRoute.TryAdd(route, rules);
+            }
+        }
+
+        /// <summary>Whether an instance gets requests. It does not if it shares a route that has other rules than its own.</summary>
+        public bool Admit(string route, string component, RouteRules assigned)
+        {
+            var own = _declared.GetValueOrDefault((route, component), assigned);
+            return own == RouteRules.None || _byRoute.TryAdd(route, own) || _byRoute[route] == own;
+        }
+    }
 }
 
 /// <summary>The instances that serve requests for one host name.</summary>
@@ -170,13 +208,27 @@ public sealed record Route(string Host, IReadOnlyList<RouteTarget> Targets)
     /// <summary>The namespace that owns the host name.</summary>
     public string Namespace { get; init; } = NamespaceName.Default;
 
+    /// <summary>The rules for all paths that have no route of their own.</summary>
+    public RouteRules Rules { get; init; } = RouteRules.None;
+
+    /// <inheritdoc cref="RoutePath.AuthTargets"/>
+    public IReadOnlyList<RouteTarget> AuthTargets { get; init; } = [];
+
+    public IEnumerable<RouteRules> AllRules => Paths.Select(path => path.Rules).Prepend(Rules);
+
+    public bool HasRules => AllRules.Any(rules => rules != RouteRules.None);
+
+    /// <summary>The host name as a proxy sees it that does not know about rules. It has no path, so nothing is served unprotected.</summary>
+    public Route WithoutPaths() => new(Host, []) { HasRoot = false, Namespace = Namespace };
+
     /// <summary>All targets of the host name, for any path.</summary>
     public IEnumerable<RouteTarget> AllTargets => Targets.Concat(Paths.SelectMany(path => path.Targets));
 
     public bool Equals(Route? other) =>
         other is not null
         && (Host, IsSticky, Redirect, Namespace) == (other.Host, other.IsSticky, other.Redirect, other.Namespace)
-        && HasRoot == other.HasRoot
+        && (HasRoot, Rules) == (other.HasRoot, other.Rules)
+        && AuthTargets.SequenceEqual(other.AuthTargets)
         && Logins.SequenceEqual(other.Logins)
         && Targets.SequenceEqual(other.Targets)
         && Paths.SequenceEqual(other.Paths);
@@ -191,8 +243,16 @@ public sealed record RoutePath(string Path, IReadOnlyList<RouteTarget> Targets)
     /// <inheritdoc cref="RouteSpec.IsSticky"/>
     public bool IsSticky { get; init; }
 
+    public RouteRules Rules { get; init; } = RouteRules.None;
+
+    /// <summary>The instances of the authentication service. Only the routes of proxies have them.</summary>
+    public IReadOnlyList<RouteTarget> AuthTargets { get; init; } = [];
+
     public bool Equals(RoutePath? other) =>
-        other is not null && (Path, IsSticky) == (other.Path, other.IsSticky) && Targets.SequenceEqual(other.Targets);
+        other is not null
+        && (Path, IsSticky, Rules) == (other.Path, other.IsSticky, other.Rules)
+        && Targets.SequenceEqual(other.Targets)
+        && AuthTargets.SequenceEqual(other.AuthTargets);
 
     public override int GetHashCode() => HashCode.Combine(Path, Targets.Count);
 }

@@ -297,6 +297,8 @@ public sealed record RouteSpec(string Host, string Port, bool ToFollowers = fals
 
     /// <summary>The host name to which visitors are redirected, or empty. A redirecting route may have an empty port.</summary>
     public string Redirect { get; init; } = "";
+
+    public RouteRules Rules { get; init; } = RouteRules.None;
 }
 
 /// <summary>How much output of an instance is kept on its node.</summary>

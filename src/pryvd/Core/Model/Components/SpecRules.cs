@@ -413,7 +413,7 @@ public static partial class SpecRules
                 yield return new SpecError(path, $"host {host} is listed twice; route each host to one port");
             }
 
-            if (ValidateDestination(spec, route) is { } error)
+            if ((ValidateDestination(spec, route) ?? RouteRuleValidation.FindError(route)) is { } error)
             {
                 yield return new SpecError(path, error);
             }

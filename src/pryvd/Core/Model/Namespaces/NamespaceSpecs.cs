@@ -49,9 +49,27 @@ internal static class NamespaceSpecs
         string Move(string host) =>
             spec.Routes.Any(route => route.Host == host && !route.IsPrivate) ? HostOwnership.MoveBelow(domain, host) : host;
 
+        RouteRules MoveAuth(RouteRules rules) =>
+            rules.ForwardAuth is { } auth
+                ? rules with
+                {
+                    ForwardAuth = auth with { Route = Move(auth.Host) + auth.Route[auth.Host.Length..] },
+                }
+                : rules;
+
         return spec with
         {
-            Routes = [.. spec.Routes.Select(route => route with { Host = Move(route.Host), Redirect = Move(route.Redirect) })],
+            Routes =
+            [
+                .. spec.Routes.Select(route =>
+                    route with
+                    {
+                        Host = Move(route.Host),
+                        Redirect = Move(route.Redirect),
+                        Rules = MoveAuth(route.Rules),
+                    }
+                ),
+            ],
             Ports = [.. spec.Ports.Select(port => port.Inside is null ? port : WithFreeNumber(port))],
         };
     }

@@ -62,7 +62,28 @@ internal static class PlacementCodecs
             new SchemaKey("sticky", new BooleanSchema(), "Whether a cookie keeps each visitor on one copy (default false)."),
             new SchemaKey("redirect", new StringSchema("a host name"), "The host name to which visitors are redirected."),
             new SchemaKey("shared", new BooleanSchema(), "Whether other projects may serve the same route (default false)."),
-            new SchemaKey("private", new BooleanSchema(), "Whether the name exists only in the private network (default false).")
+            new SchemaKey("private", new BooleanSchema(), "Whether the name exists only in the private network (default false)."),
+            new SchemaKey("login", Codecs.Strings.Schema, "The users who may log in, each as USER:HASH from htpasswd."),
+            new SchemaKey("allow", Codecs.Strings.Schema, "The addresses and networks of the visitors who are admitted."),
+            new SchemaKey(
+                "strip_prefix",
+                new BooleanSchema(),
+                "Whether the route's path is removed from requests (default false)."
+            ),
+            new SchemaKey(
+                "forward_auth",
+                new ObjectSchema(
+                    new SchemaKey(
+                        "route",
+                        new StringSchema("a route"),
+                        "The route of the authentication service.",
+                        IsRequired: true
+                    ),
+                    new SchemaKey("path", new StringSchema("a path"), "The path that is requested from it (default /)."),
+                    new SchemaKey("headers", Codecs.Strings.Schema, "The headers of its answer that are added to the request.")
+                ),
+                "A service that decides which requests may pass."
+            )
         )
     );
 
@@ -176,7 +197,36 @@ internal static class PlacementCodecs
             )
             .AddStored("sticky", Codecs.Flag, r => r.IsSticky, (r, isSticky) => r with { IsSticky = isSticky }, isReleased: true)
             .AddStored("redirect", Codecs.Word, r => r.Redirect, (r, host) => r with { Redirect = host }, isReleased: true)
-            .AddStored("shared", Codecs.Flag, r => r.IsShared, (r, isShared) => r with { IsShared = isShared }),
+            .AddStored("shared", Codecs.Flag, r => r.IsShared, (r, isShared) => r with { IsShared = isShared })
+            .AddStored(
+                "login",
+                Codecs.Strings,
+                r => r.Rules.Login,
+                (r, login) => r with { Rules = r.Rules with { Login = login } }
+            )
+            .AddStored(
+                "allow",
+                Codecs.Strings,
+                r => r.Rules.Allow,
+                (r, allow) => r with { Rules = r.Rules with { Allow = allow } }
+            )
+            .AddStored(
+                "strip_prefix",
+                Codecs.Flag,
+                r => r.Rules.StripsPrefix,
+                (r, strips) => r with { Rules = r.Rules with { StripsPrefix = strips } }
+            )
+            .AddStored(
+                "forward_auth",
+                new OptionalCodec<ForwardAuth>(
+                    new RecordCodec<ForwardAuth>(new ForwardAuth(""))
+                        .AddStored("route", Codecs.Word, a => a.Route, (a, route) => a with { Route = route })
+                        .AddStored("path", Codecs.Word, a => a.Path, (a, path) => a with { Path = path })
+                        .AddStored("headers", Codecs.Strings, a => a.Headers, (a, headers) => a with { Headers = headers })
+                ),
+                r => r.Rules.ForwardAuth,
+                (r, auth) => r with { Rules = r.Rules with { ForwardAuth = auth } }
+            ),
         new MapSchema(Route, "a map of host names to port names"),
         ReadRoute,
         route => (route.Host + route.Path, WriteRoute(route))
@@ -184,6 +234,7 @@ internal static class PlacementCodecs
 
     private static YamlNode WriteRoute(RouteSpec route) =>
         route is { ToFollowers: false, IsPrivate: false, IsSticky: false, IsShared: false, Redirect: "" }
+        && route.Rules == RouteRules.None
             ? YamlNodes.From(route.Port)
             : YamlNodes.Map(
                 ("port", route.Port.Length > 0 ? YamlNodes.From(route.Port) : null),
@@ -191,8 +242,38 @@ internal static class PlacementCodecs
                 ("shared", route.IsShared ? YamlNodes.From(true) : null),
                 ("redirect", route.Redirect.Length > 0 ? YamlNodes.From(route.Redirect) : null),
                 ("role", route.ToFollowers ? YamlNodes.From(InstanceRole.Follower.Word()) : null),
-                ("private", route.IsPrivate ? YamlNodes.From(true) : null)
+                ("private", route.IsPrivate ? YamlNodes.From(true) : null),
+                ("login", WriteList(route.Rules.Login)),
+                ("allow", WriteList(route.Rules.Allow)),
+                ("strip_prefix", route.Rules.StripsPrefix ? YamlNodes.From(true) : null),
+                ("forward_auth", route.Rules.ForwardAuth is { } auth ? WriteForwardAuth(auth) : null)
             );
+
+    private static YamlMap WriteForwardAuth(ForwardAuth auth) =>
+        YamlNodes.Map(
+            ("route", YamlNodes.From(auth.Route)),
+            ("path", YamlNodes.From(auth.Path)),
+            ("headers", WriteList(auth.Headers))
+        );
+
+    private static YamlList? WriteList(IReadOnlyList<string> values) => values.Count > 0 ? YamlNodes.From(values) : null;
+
+    private static RouteRules ReadRules(YamlMap route) =>
+        new()
+        {
+            // compose needs $$ for $ also in the keys that it ignores. No hash has two in a row.
+            Login = [.. ReadRestriction(route, "login").Select(login => login.Replace("$$", "$", StringComparison.Ordinal))],
+            Allow = ReadRestriction(route, "allow"),
+            StripsPrefix = route.Flag("strip_prefix") == true,
+            ForwardAuth = route.Find("forward_auth") is YamlMap auth ? ReadForwardAuth(auth) : null,
+        };
+
+    private static ForwardAuth ReadForwardAuth(YamlMap auth) =>
+        new(auth.Text("route").TrimEnd('/')) { Path = auth.Text("path", "/"), Headers = YamlNodes.Strings(auth.Find("headers")) };
+
+    /// <summary>A key without entries must not open the route, so it gets an entry that the validation refuses.</summary>
+    private static IReadOnlyList<string> ReadRestriction(YamlMap route, string key) =>
+        route.Find(key) is { } entries ? [.. YamlNodes.Strings(entries).DefaultIfEmpty("")] : [];
 
     private static YamlNode? Values(TagConstraint constraint) =>
         constraint.Values switch
@@ -275,6 +356,7 @@ internal static class PlacementCodecs
                 IsSticky = map.Flag("sticky") == true,
                 IsShared = map.Flag("shared") == true,
                 Redirect = map.Text("redirect"),
+                Rules = ReadRules(map),
             }
             : new RouteSpec(host, ((YamlText)node).Value) { Path = path };
     }

@@ -1,4 +1,6 @@
 using System.Net.Sockets;
+using System.Security.Cryptography;
+using System.Text;
 using System.Text.Json;
 using Fluid;
 using Fluid.Values;
@@ -42,29 +44,71 @@ internal static class TemplateValues
             ("tags", DictionaryValue.Create(new Tags(node.Tags.Items)))
         );
 
-    public static FluidValue From(Route route) =>
-        Record(
+    /// <summary>A template must ask for a host name with rules, because one that ignores them would serve it unprotected.</summary>
+    public static FluidValue From(Route route)
+    {
+        if (!route.HasRules)
+        {
+            return Record([.. Fields(route)]);
+        }
+
+        var headers = route.AllRules.SelectMany(rules => HeadersOf(rules.ForwardAuth)).Distinct();
+        var whole = Record([.. Fields(route), ("auth_headers", Texts(headers))]);
+        return Record([.. Fields(route.WithoutPaths()), ("with_rules", ArrayValue.Create([whole]))]);
+    }
+
+    private static IEnumerable<(string Name, FluidValue Value)> Fields(Route route) =>
+        [
             ("host", Text(HostPattern.ToWildcard(route.Host))),
             ("namespace", Text(route.Namespace)),
             ("targets", From(route.Targets)),
-            (
-                "paths",
-                ArrayValue.Create([
-                    .. route.Paths.Select(path =>
-                        Record(
-                            ("path", Text(path.Path)),
-                            ("targets", From(path.Targets)),
-                            ("sticky", BooleanValue.Create(path.IsSticky))
-                        )
-                    ),
-                ])
-            ),
+            ("paths", ArrayValue.Create([.. route.Paths.Select(From)])),
             ("sticky", BooleanValue.Create(route.IsSticky)),
             ("redirect", Text(route.Redirect)),
             ("has_root", BooleanValue.Create(route.HasRoot)),
-            ("logins", ArrayValue.Create([.. route.Logins.Select(login => login.Name.Key).Distinct().Select(Text)])),
-            ("by_user", BooleanValue.Create(HostPattern.IsPerUser(route.Host)))
-        );
+            ("logins", Texts(route.Logins.Select(login => login.Name.Key).Distinct())),
+            ("by_user", BooleanValue.Create(HostPattern.IsPerUser(route.Host))),
+            .. Fields(route.Rules, route.AuthTargets),
+        ];
+
+    private static FluidValue From(RoutePath path) =>
+        Record([
+            ("path", Text(path.Path)),
+            ("targets", From(path.Targets)),
+            ("sticky", BooleanValue.Create(path.IsSticky)),
+            .. Fields(path.Rules, path.AuthTargets),
+        ]);
+
+    private static IEnumerable<(string Name, FluidValue Value)> Fields(
+        RouteRules rules,
+        IReadOnlyList<RouteTarget> authTargets
+    ) =>
+        [
+            ("restricted", BooleanValue.Create(rules.IsRestricted)),
+            ("rules_id", Text(rules.IsRestricted ? IdOf(rules) : "")),
+            ("login", Texts(rules.Login)),
+            ("allow", Texts(rules.Allow)),
+            ("strip_prefix", BooleanValue.Create(rules.StripsPrefix)),
+            (
+                "forward_auth",
+                rules.ForwardAuth is { } auth
+                    ? Record(("path", Text(auth.Path)), ("headers", Texts(HeadersOf(auth))), ("targets", From(authTargets)))
+                    : BooleanValue.False
+            ),
+        ];
+
+    /// <summary>Is the same on all nodes for the same checks, so that a proxy can tell another one which a request has passed.</summary>
+    private static string IdOf(RouteRules rules)
+    {
+        var auth = rules.ForwardAuth;
+        string[] values = [.. rules.Login, "", .. rules.Allow, "", auth?.Route ?? "", auth?.Path ?? "", .. HeadersOf(auth)];
+        return Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(string.Join('\n', values))))[..16];
+    }
+
+    private static IEnumerable<string> HeadersOf(ForwardAuth? auth) =>
+        auth?.Headers.Select(header => header.ToLowerInvariant()) ?? [];
+
+    private static ArrayValue Texts(IEnumerable<string> texts) => ArrayValue.Create([.. texts.Select(Text)]);
 
     private static ArrayValue From(IReadOnlyList<RouteTarget> targets) => ArrayValue.Create([.. targets.Select(From)]);
 

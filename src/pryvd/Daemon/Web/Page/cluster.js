@@ -398,7 +398,7 @@ async function findUsers({ text: prefix, pages }, signal) {
 
 async function readTraffic(_, signal) {
   const [{ routes }, { traffic, missing }] = await Promise.all([get('Routes/ListRoutes', {}, signal), get('Routes/GetTraffic', {}, signal)]);
-  return { routes, traffic, missing };
+  return { routes: routes.map(route => route.withRules ?? route), traffic, missing };
 }
 
 const pause = ms => new Promise(done => setTimeout(done, ms));

@@ -20,6 +20,10 @@ files:
     template: '{% if var contains "https.server" %}{{ var.https.server }}{% else %}https://acme-v02.api.letsencrypt.org/directory{% endif %}'
   - path: server-ca.pem
     template: '{% if var contains "https.server_ca" %}{{ var.https.server_ca }}{% endif %}'
+  - path: dns-provider # lego's name for the provider that sets the records of DNS challenges
+    template: '{% if var contains "https.dns_provider" %}{{ var.https.dns_provider }}{% endif %}'
+  - path: dns-env      # its settings, as NAME=VALUE lines
+    template: '{% if var contains "https.dns_env" %}{{ var.https.dns_env }}{% endif %}'
   - path: account      # the account at the CA, as an archive in Base64; authorities allow few new accounts
     template: '{% if var contains "https.account" %}{{ var.https.account }}{% endif %}'
   - path: previous.pem

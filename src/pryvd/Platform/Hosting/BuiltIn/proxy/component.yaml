@@ -74,9 +74,15 @@ files:
   - path: site.conf
     on_change: { command: [sh, -eu, "${PRYVD_FILES}/start.sh", reload] }
     template: { file: site.conf.liquid }
-  - path: usual.conf
+  - path: headers.conf
     on_change: { command: [sh, -eu, "${PRYVD_FILES}/start.sh", reload] }
-    template: { file: usual.conf.liquid }
+    template: { file: headers.conf.liquid }
+  - path: waiting.conf
+    on_change: { command: [sh, -eu, "${PRYVD_FILES}/start.sh", reload] }
+    template: { file: waiting.conf.liquid }
+  - path: logins
+    on_change: { command: [sh, -eu, "${PRYVD_FILES}/start.sh", reload] }
+    template: { file: logins.liquid }
   - path: routes.conf
     on_change: { command: [sh, -eu, "${PRYVD_FILES}/start.sh", reload] }
     template: { file: routes.conf.liquid }

@@ -1,4 +1,4 @@
-// Drops the interim responses, such as 103 Early Hints, before the only response of a connection, and reports them in a header.
+// Drops the interim responses, such as 103 Early Hints, before the only response of a connection.
 /* global Buffer */
 const INTERIM = /^HTTP\/1\.\d 1(?!01)/;
 const MAX_HEADER_BYTES = 65536;
@@ -17,7 +17,7 @@ function drop(session) {
     pending = Buffer.concat([pending, bytes]);
     while (isInterim(pending) && pending.includes('\r\n\r\n')) {
       const length = pending.indexOf('\r\n\r\n') + 4;
-      ownHeaders = ownHeaders || `Pryvd-Hints: yes\r\n${(pending.slice(0, length).toString().match(OWN_HEADERS) || []).join('')}`;
+      ownHeaders = ownHeaders || (pending.slice(0, length).toString().match(OWN_HEADERS) || []).join('');
       pending = pending.slice(length);
     }
 
