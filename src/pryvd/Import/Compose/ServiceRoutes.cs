@@ -1,11 +1,13 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
+using Pryvd.Model.Components;
+using Pryvd.Model.Schema;
 
 namespace Pryvd.Specs.Compose;
 
 /// <summary>
 /// The reverse proxy settings of a service, read from Traefik labels or nginx-proxy variables. No route is created for a service
-/// with restricted access, because pryvd routes are open to all clients.
+/// with a restriction that a route cannot apply.
 /// </summary>
 internal sealed partial record ServiceRoutes(IReadOnlyList<HostRoute> All)
 {
@@ -133,7 +135,8 @@ internal sealed partial record ServiceRoutes(IReadOnlyList<HostRoute> All)
     /// <param name="route">The entry under 'routes' that opens the host name.</param>
     private static string NoRouteAdvice(string reason, string route) =>
         $"no route was created, because the service received {reason} in compose, and a route would admit all clients. "
-        + $"To open it to everybody, add 'x-pryvd: {{ routes: {{ {route} }} }}' at the top of the file";
+        + $"To open it to everybody, add 'x-pryvd: {{ routes: {{ {route} }} }}' at the top of the file. "
+        + "The keys login, allow and forward_auth protect such a route";
 
     // Matches the labels of Traefik's routers and services, and the site labels of caddy-docker-proxy.
     [GeneratedRegex(
@@ -156,6 +159,10 @@ internal sealed record HostRoute(string Host, int? Port, bool IsHttps = false)
 {
     public bool IsSticky { get; init; }
 
+    public RouteRules Rules { get; init; } = RouteRules.None;
+
+    public string HostName => Host.Split('/')[0];
+
     /// <summary>Describes which requests the service received under compose. Empty if it received all.</summary>
     public string Restriction { get; init; } = "";
 
@@ -165,17 +172,14 @@ internal sealed record HostRoute(string Host, int? Port, bool IsHttps = false)
     /// <param name="port">The name of the port.</param>
     public void Write(ComponentFileWriter component, string port)
     {
-        if (Redirect.Length > 0)
-        {
-            component.Add(Host, [("port", port), ("redirect", Redirect)]);
-        }
-        else if (IsSticky)
-        {
-            component.Add(Host, [("port", port), ("sticky", "true")]);
-        }
-        else
-        {
-            component.Add(Host, port);
-        }
+        var route = PlacementCodecs.WriteRoute(
+            new RouteSpec(Host, port)
+            {
+                IsSticky = IsSticky && Redirect.Length == 0,
+                Redirect = Redirect,
+                Rules = Rules,
+            }
+        );
+        component.Add(Host, route is YamlMap keys ? keys with { IsFlow = true } : route);
     }
 }

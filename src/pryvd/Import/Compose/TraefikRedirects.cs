@@ -11,7 +11,7 @@ internal static class TraefikRedirects
     /// <param name="route">The host name and path.</param>
     public static string Find(ComposeSection service, ProjectInfo project, string route, IEnumerable<string> middlewares)
     {
-        foreach (var name in middlewares.Select(name => name.Replace("@docker", "", StringComparison.Ordinal)))
+        foreach (var name in middlewares)
         {
             if (project.Middlewares.GetValueOrDefault(name) != "redirectregex")
             {

@@ -1,4 +1,6 @@
+using System.Globalization;
 using System.Text.RegularExpressions;
+using Pryvd.Model.Components;
 
 namespace Pryvd.Specs.Compose;
 
@@ -8,22 +10,6 @@ namespace Pryvd.Specs.Compose;
 /// </summary>
 internal static partial class TraefikRoutes
 {
-    // Traefik middlewares that only modify or count requests. Any other middleware may restrict access.
-    private static readonly string[] NonRestrictingMiddlewares =
-    [
-        "buffering",
-        "circuitbreaker",
-        "compress",
-        "contenttype",
-        "errors",
-        "headers",
-        "inflightreq",
-        "ratelimit",
-        "redirectregex",
-        "redirectscheme",
-        "retry",
-    ];
-
     /// <summary>Traefik's manual and its default configuration use these names for ports 80 and 443 on all addresses.</summary>
     private static readonly string[] PublicEntryPoints = ["web", "websecure", "http", "https"];
 
@@ -33,29 +19,7 @@ internal static partial class TraefikRoutes
     public static IReadOnlyList<HostRoute> Read(ComposeSection service, IReadOnlyList<string> labels, ProjectInfo project)
     {
         var enabled = labels.Select(label => Enabled().Match(label)).LastOrDefault(match => match.Success)?.Groups[1].Value;
-        var backends = new TraefikServices(labels);
-        var all = labels
-            .Select(label => Router().Match(label))
-            .Where(match => match.Success)
-            .GroupBy(
-                match => match.Groups["name"].Value,
-                match => (What: match.Groups["what"].Value.ToLowerInvariant(), Value: match.Groups["value"].Value),
-                StringComparer.Ordinal
-            )
-            .Select(router =>
-                router
-                    .DistinctBy(label => label.What)
-                    .ToDictionary(label => label.What, label => label.Value, StringComparer.Ordinal)
-            )
-            .Select(router =>
-                (
-                    Rule: router.GetValueOrDefault("rule", ""),
-                    Reason: RestrictionOf(router, labels, project),
-                    Backend: backends.Find(router.GetValueOrDefault("service")),
-                    Middlewares: Names(router, "middlewares")
-                )
-            )
-            .ToList();
+        var all = RoutersIn(labels);
         var isEnabled = enabled is "1" or "t" or "T" || ComposeUnits.Flag(enabled) == true;
         if (isEnabled)
         {
@@ -82,44 +46,49 @@ internal static partial class TraefikRoutes
             return [];
         }
 
-        // If any Traefik router restricts access to a host name, do not expose that name through another router.
-        var restricted = routers.Where(router => router.Reason.Length > 0).ToList();
-        var restrictions = restricted
-            .SelectMany(router => HostsOf(router.Rule), (router, host) => (Host: host, router.Reason))
-            .ToLookup(item => item.Host, item => item.Reason, StringComparer.OrdinalIgnoreCase);
-        foreach (var (rule, _, backend, _) in routers.Except(restricted).Where(router => router.Backend.Error.Length > 0))
+        var middlewares = new TraefikMiddlewares(project);
+        var converted = (
+            from router in routers
+            from host in HostsOf(router.Rule)
+            from path in PathsOf(router.Rule)
+            select (Router: router, Route: ToRoute(router, host.ToLowerInvariant(), path))
+        ).ToList();
+
+        HostRoute ToRoute(TraefikRouter router, string host, string path)
         {
-            AddressesOf(rule)
-                .ForEach(host => service.NoteUnrouted("labels", host, $"no route was created, because {backend.Error}"));
+            var names = middlewares.Expand(router.Names("middlewares"));
+            var (rules, restriction) = middlewares.Convert(names, host, path);
+            return new HostRoute(host + path, router.Backend.Port, router.Backend.IsHttps)
+            {
+                Rules = rules,
+                Restriction = RestrictionOf(router, labels, project) ?? restriction,
+                IsSticky = router.Backend.IsSticky,
+                Redirect = TraefikRedirects.Find(service, project, host + path, names),
+            };
         }
 
-        var routes = routers
-            .Where(router => router.Backend.Error.Length == 0 || router.Reason.Length > 0)
-            .SelectMany(router =>
-                HostsOf(router.Rule)
-                    .SelectMany(host =>
-                        PathsOf(router.Rule)
-                            .Select(path => new HostRoute(
-                                host.ToLowerInvariant() + path,
-                                router.Backend.Port,
-                                router.Backend.IsHttps
-                            )
-                            {
-                                Restriction = restrictions[host].FirstOrDefault(""),
-                                IsSticky = router.Backend.IsSticky,
-                                Redirect = TraefikRedirects.Find(
-                                    service,
-                                    project,
-                                    host.ToLowerInvariant() + path,
-                                    router.Middlewares
-                                ),
-                            })
-                    )
-            )
-            .ToList();
+        // If a router of a host name has a restriction that no route gets, no other router may expose that name.
+        var restrictions = converted.ToLookup(item => item.Route.HostName, item => FindLostRestriction(item, converted));
+        var routes = new List<HostRoute>();
+        foreach (var (router, route) in converted)
+        {
+            if (restrictions[route.HostName].FirstOrDefault(reason => reason.Length > 0) is { } reason)
+            {
+                routes.Add(route with { Restriction = reason });
+            }
+            else if (router.Backend.Error.Length > 0)
+            {
+                service.NoteUnrouted("labels", route.Host, $"no route was created, because {router.Backend.Error}");
+            }
+            else
+            {
+                routes.Add(route.Redirect.Length > 0 ? route with { Rules = RouteRules.None } : route);
+            }
+        }
+
         foreach (
             var route in routes
-                .Where(route => route.Restriction.Length == 0)
+                .Where(route => route is { Restriction: "", Rules.IsRestricted: false })
                 .Select(route => route.Host)
                 .Where(host => host.Contains('/', StringComparison.Ordinal))
         )
@@ -131,8 +100,67 @@ internal static partial class TraefikRoutes
             );
         }
 
-        // A host name often has one router for HTTP and one for HTTPS, of which only one redirects to another name.
-        return [.. routes.GroupBy(route => route.Host).Select(same => same.MaxBy(route => route.Redirect.Length > 0)!)];
+        // A host name often has one router for HTTP and one for HTTPS, of which only one has the middlewares.
+        return
+        [
+            .. routes
+                .GroupBy(route => route.Host)
+                .Select(same => same.MaxBy(route => (route.Redirect.Length > 0, route.Rules != RouteRules.None))!),
+        ];
+    }
+
+    /// <summary>Returns the host names and paths that the labels lead to a port of the service, or to any if it is null.</summary>
+    public static IEnumerable<string> AddressesAt(ComposeSection service, int? port)
+    {
+        var exposed = (service.Peek("expose") as Model.Schema.YamlList)?.Items.Select(service.Fill).ToList() is [var only]
+            ? ServiceRoutes.ParsePort(only)
+            : null;
+        return RoutersIn(service.Labels())
+            .Where(router => port is null || (router.Backend.Port ?? exposed) == port)
+            .SelectMany(router => AddressesOf(router.Rule));
+    }
+
+    private static List<TraefikRouter> RoutersIn(IReadOnlyList<string> labels)
+    {
+        var backends = new TraefikServices(labels);
+        var routers =
+            from label in labels
+            let match = Router().Match(label)
+            where match.Success
+            let setting = (Key: match.Groups["what"].Value.ToLowerInvariant(), match.Groups["value"].Value)
+            group setting by match.Groups["name"].Value into router
+            let settings = router.DistinctBy(label => label.Key).ToDictionary(StringComparer.Ordinal)
+            select new TraefikRouter(settings, backends.Find(settings.GetValueOrDefault("service")));
+        return [.. routers];
+    }
+
+    /// <summary>Describes the restriction of a router that the routes would not apply. Empty if there is none.</summary>
+    private static string FindLostRestriction(
+        (TraefikRouter Router, HostRoute Route) item,
+        List<(TraefikRouter Router, HostRoute Route)> all
+    )
+    {
+        var (router, route) = item;
+        if (route.Restriction.Length > 0 || route.Rules == RouteRules.None)
+        {
+            return route.Restriction;
+        }
+
+        // The longest path wins among routes, but the highest priority among routers.
+        var isOverruled = all.Exists(other =>
+            other.Route.Rules != route.Rules
+            && (
+                other.Route.Host == route.Host
+                    ? other.Route.Rules != RouteRules.None
+                    : other.Route.HostName == route.HostName
+                        && other.Route.Host.StartsWith(route.Host, StringComparison.Ordinal)
+                        && other.Router.Priority <= router.Priority
+            )
+        );
+        var hasNoPort = route.Port is null && all.Exists(other => other.Route.Port is not null);
+        return isOverruled || hasNoPort || router.Backend.Error.Length > 0
+            ? $"only requests allowed by '{Model.Clip.To(string.Join("', '", router.Names("middlewares")), 128)}'"
+            : "";
     }
 
     private static List<string> AddressesOf(string rule) =>
@@ -158,19 +186,12 @@ internal static partial class TraefikRoutes
         }
     }
 
-    /// <summary>Describes how a Traefik router restricts access to its host names; empty if access is unrestricted.</summary>
-    private static string RestrictionOf(Dictionary<string, string> router, IReadOnlyList<string> labels, ProjectInfo project)
+    /// <summary>Describes how a router restricts access apart from its middlewares, or returns null.</summary>
+    private static string? RestrictionOf(TraefikRouter router, IReadOnlyList<string> labels, ProjectInfo project)
     {
-        var rule = router.GetValueOrDefault("rule", "");
-        var restrictions = Names(router, "middlewares")
-            .Where(name =>
-                !NonRestrictingMiddlewares.Contains(
-                    project.Middlewares.GetValueOrDefault(name.Replace("@docker", "", StringComparison.Ordinal), ""),
-                    StringComparer.Ordinal
-                )
-            )
-            .ToList();
-        var privateEntryPoints = Names(router, "entrypoints")
+        var rule = router.Rule;
+        var privateEntryPoints = router
+            .Names("entrypoints")
             .Where(name =>
                 !PublicEntryPoints.Contains(name, StringComparer.OrdinalIgnoreCase) || project.BoundEntryPoints.Contains(name)
             )
@@ -178,11 +199,6 @@ internal static partial class TraefikRoutes
         if (!HostOnlyRule().IsMatch(rule) && !Paths().IsMatch(rule))
         {
             return $"only requests matching the rule {Model.Clip.To(rule, 128)}";
-        }
-
-        if (restrictions.Count > 0)
-        {
-            return $"only requests allowed by '{string.Join("', '", restrictions)}'";
         }
 
         if (privateEntryPoints.Count > 0)
@@ -195,11 +211,8 @@ internal static partial class TraefikRoutes
             return $"only requests through the Traefik that selects '{Model.Clip.To(constraint.Split('=')[0], 64)}'";
         }
 
-        return router.ContainsKey("tls.options") ? "only clients allowed by its 'tls.options'" : "";
+        return router.Settings.ContainsKey("tls.options") ? "only clients allowed by its 'tls.options'" : null;
     }
-
-    private static string[] Names(Dictionary<string, string> router, string what) =>
-        router.GetValueOrDefault(what, "").Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
 
     private static List<string> HostsOf(string rule) =>
         [.. Hosts().Matches(rule).SelectMany(hosts => Quoted().Matches(hosts.Value)).Select(name => name.Groups[1].Value)];
@@ -216,7 +229,7 @@ internal static partial class TraefikRoutes
     private static partial Regex Enabled();
 
     [GeneratedRegex(
-        @"^traefik\.http\.routers\.(?<name>[^.=]+)\.(?<what>rule|service|middlewares|entrypoints|tls\.options)=(?<value>.*)\z",
+        @"^traefik\.http\.routers\.(?<name>[^.=]+)\.(?<what>rule|service|middlewares|entrypoints|priority|tls\.options)=(?<value>.*)\z",
         RegexOptions.CultureInvariant | RegexOptions.IgnoreCase | RegexOptions.Singleline
     )]
     private static partial Regex Router();
@@ -253,4 +266,20 @@ internal static partial class TraefikRoutes
         RegexOptions.CultureInvariant | RegexOptions.IgnoreCase
     )]
     private static partial Regex ConstraintLabel();
+
+    /// <param name="Settings">The router's labels, by the end of their names in lower case.</param>
+    private sealed record TraefikRouter(Dictionary<string, string> Settings, TraefikBackend Backend)
+    {
+        public string Rule => Settings.GetValueOrDefault("rule", "");
+
+        public long Priority =>
+            long.TryParse(Settings.GetValueOrDefault("priority"), CultureInfo.InvariantCulture, out var priority) && priority != 0
+                ? priority
+                : Rule.Length;
+
+        public string[] Names(string key) =>
+            Settings
+                .GetValueOrDefault(key, "")
+                .Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+    }
 }

@@ -398,7 +398,7 @@ public sealed class ComposeFileTests
     [InlineData(
         "traefik.http.routers.a.rule=Host(`a.example`) && "
             + "PathPrefix(`/api`);traefik.http.routers.a.middlewares=cut;traefik.http.middlewares.cut.stripprefix.prefixes=/api",
-        ""
+        "a.example/api"
     )]
     [InlineData("traefik.http.routers.a.rule=Host(`a.example`) && !Path(`/admin`)", "")]
     [InlineData("traefik.http.routers.a.rule=Host(`a.example`);traefik.enable=false", "")]

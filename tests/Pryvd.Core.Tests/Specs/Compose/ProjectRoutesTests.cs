@@ -7,6 +7,7 @@ namespace Pryvd.Tests.Specs.Compose;
 public sealed class ProjectRoutesTests
 {
     private const string Rule = "'traefik.http.routers.r.rule=Host(`a.example`) || Host(`www.a.example`)'";
+    private const string Hash = "$$apr1$$H6uskkkW$$IgXLP6ewTrSuBkTrqE8wj/";
     private const string Router = $"traefik.enable=true, {Rule}";
 
     [Theory]
@@ -102,6 +103,54 @@ public sealed class ProjectRoutesTests
         Assert.Equal(expected == "", project.Notes.Any(note => note.Advice.Contains("'m'", StringComparison.Ordinal)));
     }
 
+    /// <summary>R. stands for the labels of routers and M. for those of middlewares. Router r has the path /api of a.example.</summary>
+    [Theory]
+    [InlineData($"M.m.basicauth.users=ana:{Hash},bob:{Hash}", "a.example/api login=2")]
+    [InlineData("M.m.ipAllowList.sourceRange=10.0.0.0/8, ::1", "a.example/api allow=2")]
+    [InlineData("M.m.ipwhitelist.sourcerange=10.0.0.1", "a.example/api allow=1")]
+    [InlineData("M.m.stripprefix.prefixes=/other,/api/", "a.example/api strip")]
+    [InlineData(
+        "M.m.forwardauth.address=https://auth.example/a?b;M.m.forwardauth.authResponseHeaders=A,B",
+        "a.example/api auth.example /a?b 2"
+    )]
+    [InlineData(
+        "M.m.forwardauth.address=http://web:80/a;R.s.rule=Host(`auth.example`)",
+        "a.example/api auth.example /a 0,auth.example"
+    )]
+    [InlineData("M.m.chain.middlewares=a,b@docker;M.a.compress=true;M.b.ipallowlist.sourcerange=::1", "a.example/api allow=1")]
+    [InlineData("M.m.ipallowlist.sourcerange=::1;R.s.rule=Host(`a.example`)", "a.example/api allow=1,a.example")]
+    [InlineData("M.m.ipallowlist.sourcerange=::1;R.a.rule=Host(`a.example`) && PathPrefix(`/api`)", "a.example/api allow=1")]
+    [InlineData("M.m.basicauth.users=ana:password;R.s.rule=Host(`a.example`)", "")]
+    [InlineData("M.m.basicauth.users=", "")]
+    [InlineData("M.m.basicauth.usersfile=/users", "")]
+    [InlineData("M.m.ipallowlist.sourcerange=::1;M.m.ipallowlist.ipstrategy.depth=2", "")]
+    [InlineData("M.m.stripprefix.prefixes=/a,/api", "")]
+    [InlineData("M.m.forwardauth.address=http://authelia:9091/a", "")]
+    [InlineData("M.m.forwardauth.address=http://web:9091/a;R.s.rule=Host(`a.example`)", "")]
+    [InlineData("M.m.forwardauth.address=https://auth.example;M.m.forwardauth.authResponseHeadersRegex=^X-", "")]
+    [InlineData("M.m.chain.middlewares=m", "")]
+    [InlineData("M.m.chain.middlewares=a,b;M.a.ipallowlist.sourcerange=::1;M.b.ipallowlist.sourcerange=::2", "")]
+    [InlineData("M.m.ipallowlist.sourcerange=::1;R.r.priority=99;R.s.rule=Host(`a.example`) && PathPrefix(`/api/v1`)", "")]
+    public void A_middleware_of_Traefik_becomes_a_rule_or_keeps_its_host_name_closed(string labels, string expected)
+    {
+        var all = $"{labels};R.r.rule=Host(`a.example`) && PathPrefix(`/api`);R.r.middlewares=m"
+            .Split(';')
+            .Select(label => $"'traefik.http.{(label[0] == 'R' ? "routers" : "middlewares")}{label[1..]}'");
+
+        var project = Import($"labels: [traefik.enable=true, {string.Join(", ", all)}]");
+
+        Assert.Equal(expected.Split(',').Order(), SpecOf(project).Routes.Select(Describe).DefaultIfEmpty("").Order());
+        Assert.Equal(expected == "", project.Notes.Any(note => note.Advice.Contains("no route was", StringComparison.Ordinal)));
+        Assert.DoesNotContain(project.Notes, note => note.Advice.Contains("password", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void A_hash_in_a_route_may_be_escaped_for_compose() =>
+        Assert.Equal(
+            $"ana:{Hash.Replace("$$", "$", StringComparison.Ordinal)}",
+            SpecOf(Import("", $"{{ port: web, login: 'ana:{Hash}' }}")).Routes[0].Rules.Login[0]
+        );
+
     [Theory]
     [InlineData("web")]
     [InlineData("{ port: web-80, sticky: true }")]
@@ -143,6 +192,14 @@ public sealed class ProjectRoutesTests
 
         Assert.Equal(isFile, Assert.Single(project.Folders).IsFile);
     }
+
+    private static string Describe(RouteSpec route) =>
+        route.Host
+        + route.Path
+        + (route.Rules.Login.Count > 0 ? $" login={route.Rules.Login.Count}" : "")
+        + (route.Rules.Allow.Count > 0 ? $" allow={route.Rules.Allow.Count}" : "")
+        + (route.Rules.StripsPrefix ? " strip" : "")
+        + (route.Rules.ForwardAuth is { } auth ? $" {auth.Route} {auth.Path} {auth.Headers.Count}" : "");
 
     private static ImportedProject Import(string keys, string? route = null, ProjectRecord? record = null) =>
         ComposeProject.Import(

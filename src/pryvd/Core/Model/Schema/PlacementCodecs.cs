@@ -232,7 +232,7 @@ internal static class PlacementCodecs
         route => (route.Host + route.Path, WriteRoute(route))
     );
 
-    private static YamlNode WriteRoute(RouteSpec route) =>
+    public static YamlNode WriteRoute(RouteSpec route) =>
         route is { ToFollowers: false, IsPrivate: false, IsSticky: false, IsShared: false, Redirect: "" }
         && route.Rules == RouteRules.None
             ? YamlNodes.From(route.Port)
