@@ -34,9 +34,14 @@ internal static class FrontDoorState
         }
     }
 
-    /// <summary>Returns null if HTTPS is not enabled.</summary>
+    /// <summary>Returns null unless 'https enable' has created the proxy.</summary>
     public static async Task<ProxyPorts?> PortsAsync(Call call)
     {
+        if (await VariableAsync(call, FrontDoorFile.FingerprintKey) is null)
+        {
+            return null;
+        }
+
         try
         {
             var proxy = await ComponentChange.Get(call, FrontDoorFile.Proxy);

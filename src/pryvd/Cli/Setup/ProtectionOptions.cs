@@ -100,7 +100,8 @@ internal sealed class ProtectionOptions
     }
 
     /// <summary>Returns the ports on which the proxy will listen.</summary>
-    public IReadOnlyList<int> PortsOfProxy(Call call) => call.Value(_https) is null ? [] : [80, 443];
+    public IReadOnlyList<int> PortsOfProxy(Call call) =>
+        call.Value(_https) is null ? [] : (call.Value(_proxyPorts) ?? ProxyPorts.Default).All;
 
     /// <summary>Returns the steps that remain until a site is protected, each as one command.</summary>
     public IEnumerable<string> NextSteps(Call call, bool canFailOver)

@@ -48,7 +48,8 @@ internal static class NodeAdd
 
             var network = await call.Read(read => call.Daemon.Network.GetNetworkAsync(new GetNetworkRequest(), read));
             var addresses = await DelegatedName.TryReadAsync(call);
-            var requirements = new NodeRequirements(network.Enabled, await PortsOfProxyAsync(call), addresses.Zone.Length > 0);
+            var proxyPorts = await FrontDoorState.PortsAsync(call);
+            var requirements = new NodeRequirements(network.Enabled, proxyPorts?.All ?? [], addresses.Zone.Length > 0);
             await setup.SurveyAsync();
             foreach (var node in setup.Nodes)
             {
@@ -140,9 +141,6 @@ internal static class NodeAdd
             : $"has {own} processors, and other nodes have {other}. An image runs on only one architecture, so the machine cannot "
                 + $"run the containers that are deployed for {other}, be their standby or take them over.";
     }
-
-    private static async Task<IReadOnlyList<int>> PortsOfProxyAsync(Call call) =>
-        await FrontDoorState.VariableAsync(call, FrontDoorFile.FingerprintKey) is null ? [] : [80, 443];
 
     private static async Task JoinAsync(Call call, MachineSetup setup, NewNode node, IEnumerable<HostAndPort> peers, string role)
     {
