@@ -51,7 +51,7 @@ DOWNTIMES = {
     "Keeps running": (Recovery.KEEPS_RUNNING, 0),
     "Seconds|A restart|A restart and the last changes|A switchover": (Recovery.AUTOMATIC, 10),
     "Up to 30 s": (Recovery.AUTOMATIC, 30),
-    "From the end of the lease until the failover|Stops after 86 s, and starts elsewhere after 2 minutes": (Recovery.AUTOMATIC, 120 - 86),
+    "Stops (when its lease ends|after 86 s), and starts elsewhere after 2 minutes": (Recovery.AUTOMATIC, 120 - 86),
     "2 minutes": (Recovery.AUTOMATIC, 120),
     "2.5 minutes": (Recovery.AUTOMATIC, 150),
     "Until .*|That minute|Stops after 86 s, until a second machine is back": (Recovery.AFTER_REPAIR, 30),
