@@ -43,7 +43,7 @@ public sealed partial class EverydayCommandTests(ITestOutputHelper output) : Clu
         await FailOverAsync();
 
         await WriteAsync("sh, -c, 'exit 1'");
-        (await RunAsync("up", "--yes")).Refused(1, "'pryvd rollback shop --data'");
+        (await RunAsync("up", "--yes")).Refused(1, "The new version has not changed the data of shop");
         (await RunAsync("status")).Ok();
 
         (await RunAsync("delete", "shop", "--yes")).Ok();

@@ -47,7 +47,7 @@ internal static class ComponentHistory
                         : Lines.ActorName(item.Actor),
                     outcome,
                     Differs(call, item),
-                    item.Reason == "" ? item.Cause : item.Reason
+                    item.Reason == "" ? CauseOf(call, item) : item.Reason
                 );
             }
 
@@ -72,6 +72,10 @@ internal static class ComponentHistory
             call.Output.Age(history.Info);
         });
     }
+
+    /// <summary>The cause is the command that made the version. A project's commands have no noun.</summary>
+    private static string CauseOf(Call call, ComponentVersion item) =>
+        call.Project is not null && item.Cause.Split(' ', 2) is ["component", var command] ? command : item.Cause;
 
     private static string Differs(Call call, ComponentVersion item)
     {
