@@ -104,7 +104,7 @@ public sealed class UpdateTests(ITestOutputHelper output) : ClusterTest(output)
         var refused = await ApplyTextAsync("component: gpu\ncommand: [sleep, \"1000\"]\nconstraints: [{ tag: gpu }]\n");
         Assert.Equal(1, refused.ExitCode);
         Assert.Contains(
-            "gpu/0 has no node yet: the instance count of gpu is 1; no node can take it (1: the node's tags do not meet 'gpu')",
+            "gpu/0 has no node yet: the count of gpu is 1; no node can take it (1: the node's tags do not meet 'gpu')",
             refused.Error,
             StringComparison.Ordinal
         );

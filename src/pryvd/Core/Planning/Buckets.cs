@@ -89,7 +89,7 @@ internal static class Buckets
             : new ClassifiedInstance(id, component, null, Bucket.Place, DescribeCount(component.Spec));
 
     private static string DescribeCount(ComponentSpec spec) =>
-        $"the instance count of {spec.Name} is {spec.Count}{(spec.IsReplicated ? $", each with {spec.Replicas} replicas" : "")}";
+        $"the count of {spec.Name} is {spec.Count}{(spec.IsReplicated ? $", each with {spec.Replicas} replicas" : "")}";
 
     private static ClassifiedInstance Surplus(PlanInput input, Component component, Assignment assignment, string reason)
     {
