@@ -138,9 +138,9 @@ internal static class StandbyStream
         }
 
         // Refuse if this node has lost the instance's data. Syncing would overwrite the standby copy, which may be the only copy
-        // of the latest writes.
-        return HomeFolders.FindDataError(assignment, home) is { } lost
-            ? throw Errors.Conflict($"The data of {instance} is not on node {self.Name}: {lost}")
+        // of the latest writes. The folder is also missing for a moment after a failover, so only the instance's status gives advice.
+        return HomeFolders.FindDataError(assignment, home) is not null
+            ? throw Errors.Conflict($"The data is not in its folder on node {self.Name}.")
             : (instance, home);
     }
 }
