@@ -1,6 +1,5 @@
 using System.Net;
 using Pryvd.Model.Components;
-using Pryvd.Network;
 
 namespace Pryvd.Model.Networking;
 
@@ -56,7 +55,8 @@ internal sealed record PublicNode(Node Node, string Ipv4, string Ipv6, bool IsWi
     /// <summary>Visitors cannot reach the private address of a node that even the other nodes cannot reach.</summary>
     private static string AddressOf(Node node, string tag, bool isIpv6)
     {
-        var own = node.IsHidden() && !NetworkChecks.IsPublicAddress(node.Host) ? "" : node.Host;
+        var isPrivate = Networking.Ipv4.Parse(node.Host) is { } address && PrivateNetwork.IsPrivate(address);
+        var own = isPrivate && node.IsHidden() ? "" : node.Host;
         return Parse(node.EffectiveTags.Items.GetValueOrDefault(tag, own), isIpv6);
     }
 
