@@ -20,15 +20,17 @@ public sealed class DeployedContentTests
         Assert.Equal((3, 1), (Find("web").Since, Find("worker").Since));
     }
 
-    [Fact]
-    public void A_rollback_names_its_target_whether_a_person_or_the_leader_made_it()
+    [Theory]
+    [InlineData("")]
+    [InlineData("ci at 2001:db8::7: ")]
+    public void A_rollback_names_its_target_whether_a_person_or_the_leader_made_it(string caller)
     {
         Deploy('a', 'a');
         Deploy('b', 'b');
         Deploy('c', 'c', outcome: VersionOutcome.Failed);
         Deploy('b', 'b', cause: "update");
-        Deploy('a', 'a', cause: $"{RestorePoints.RollbackCause} to version 1", VersionOutcome.Failed);
-        Deploy('b', 'b');
+        Deploy('a', 'a', cause: $"{caller}{RestorePoints.RollbackCause} to version 1", VersionOutcome.Failed);
+        Deploy('b', 'b', cause: caller + RestorePoints.ApplyCause);
 
         Assert.Equal([(4, 2), (5, 1)], Find("web").Rollbacks);
     }

@@ -93,15 +93,15 @@ internal sealed record DeployedContent(string Component, long Version)
     /// <summary>Returns the version that a rollback has returned to, or 0 for any other change.</summary>
     private static long TargetOf(List<ComponentVersion> versions, ComponentVersion before, ComponentVersion version)
     {
-        if (version.Cause.StartsWith(RestorePoints.RollbackCause, StringComparison.Ordinal))
+        if (version.IsRollback)
         {
             return version
-                .Cause.Split(' ')
+                .Request.Split(' ')
                 .Select(word => long.TryParse(word, out var number) ? number : 0)
                 .FirstOrDefault(number => number > 0);
         }
 
-        return before.Outcome == VersionOutcome.Failed && version.Cause != RestorePoints.ApplyCause
+        return before.Outcome == VersionOutcome.Failed && !version.IsApply
             ? versions.FindLast(item => item.Version < before.Version && item.SpecJson == version.SpecJson)?.Version ?? 0
             : 0;
     }

@@ -31,6 +31,14 @@ public sealed record ComponentVersion
 
     public required string Cause { get; init; }
 
+    /// <summary>The cause without the name of a credential or an HTTP token, which precedes it for a remote caller.</summary>
+    internal string Request => Cause.Split(": ", 2)[^1];
+
+    internal bool IsApply => Request == RestorePoints.ApplyCause;
+
+    /// <summary>Whether a user has rolled back to an earlier version.</summary>
+    internal bool IsRollback => Request.StartsWith(RestorePoints.RollbackCause, StringComparison.Ordinal);
+
     /// <summary>Whether an operator has changed only a count, without a file.</summary>
     internal bool IsScale { get; init; }
 

@@ -74,9 +74,7 @@ public static class RestorePoints
         select RuntimeSpec.Fingerprint(member, withFiles: true);
 
     private static bool IsDeploy(ComponentVersion before, ComponentVersion version) =>
-        before.Outcome != VersionOutcome.Failed
-        && !version.Cause.StartsWith(RollbackCause, StringComparison.Ordinal)
-        && ChangesPrograms(before.Spec, version.Spec);
+        before.Outcome != VersionOutcome.Failed && !version.IsRollback && ChangesPrograms(before.Spec, version.Spec);
 
     private static IEnumerable<string> ImagesOf(ComponentSpec project) =>
         from member in Project.MemberSpecsOf(project)

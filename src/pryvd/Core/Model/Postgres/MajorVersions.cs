@@ -50,14 +50,10 @@ public static class MajorVersions
         var versions = running.Versions.ForComponent((service.Parent ?? service).Spec.ProjectName);
         return versions
             .Zip(versions.Skip(1))
-            .Where(pair => pair.Second.TimeMs > sinceMs && IsByUser(pair.Second))
+            .Where(pair => pair.Second.TimeMs > sinceMs && (pair.Second.IsApply || pair.Second.IsRollback))
             .SelectMany(pair => Between(pair.First.Spec, pair.Second.Spec))
             .Any(change => !change.IsUpgrade && (service.Parent is null || change.Now.Name == service.Service));
     }
-
-    private static bool IsByUser(ComponentVersion version) =>
-        version.Cause == RestorePoints.ApplyCause
-        || version.Cause.StartsWith(RestorePoints.RollbackCause, StringComparison.Ordinal);
 
     private static IEnumerable<ComponentVersion> HistoryOf(ComponentTables running, Assignment service)
     {
