@@ -77,7 +77,8 @@ class Following(OnMachines):
         start = time.monotonic()
         self.expect(self.push({"index.html": "2"}), "deployed")
         self.assertEqual("2", self.page())
-        print(self.laptop.pryvd("status"), self.laptop.pryvd("history", "shop"), flush=True)
+        self.assertNotIn("no copy of the data", self.laptop.pryvd("status"), "the project has no volume")
+        self.assertIn(self.record()["commit"][:7], self.laptop.pryvd("history", "shop"))
         self.measured("from the push to the healthy version", f"{seconds_since(start):.0f} s")
         self.assertLess(seconds_since(start), MAX_SECONDS_TO_DEPLOY)
 

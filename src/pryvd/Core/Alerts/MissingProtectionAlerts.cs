@@ -41,6 +41,13 @@ internal static class MissingProtectionAlerts
         return Unaccepted(state, ForData(state, withData)).Select(notice => notice.Text);
     }
 
+    /// <summary>Whether neither a compose file nor any of its images has a volume. An image that is not recorded may have one.</summary>
+    public static bool HasNoVolumes(ClusterState state, ComponentSpec spec) =>
+        !StoresData(spec)
+        && ProjectRecord.Find(state, spec.Name)?.ImageVolumes is { } images
+        && spec.Parts.All(part => part.Image is { } image && images.ContainsKey(image.Id))
+        && !HasImageVolumes(state, spec);
+
     private static IEnumerable<Notice> Unaccepted(ClusterState state, IEnumerable<Notice> notices)
     {
         var accepted = AcceptedAlerts.Read(state.Vars);

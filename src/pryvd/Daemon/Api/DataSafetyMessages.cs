@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using Pryvd.Alerts;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Projects;
@@ -33,6 +34,7 @@ internal static class DataSafetyMessages
         var assignments = (target?.Assignments ?? [])
             .Where(assignment => assignment is { HomeMade: true, Spec.KeepsData: true, Role: not InstanceRole.Follower })
             .Where(assignment => assignment.Spec.Backup || assignment.Spec.IsReplicated || assignment.Standby is not null)
+            .Where(assignment => assignment.Standby is not null || !MissingProtectionAlerts.HasNoVolumes(state, assignment.Spec))
             .ToList();
         var instances = assignments.ConvertAll(assignment => ToProto(loss.Assess(assignment), state.TimeMs));
         if (instances.Count == 0)
