@@ -3,7 +3,6 @@ using Pryvd.Cli.Client;
 using Pryvd.Cli.Formatting;
 using Pryvd.Guard;
 using Pryvd.Hosting;
-using Pryvd.Sessions;
 
 namespace Pryvd.Cli.Setup;
 
@@ -32,7 +31,7 @@ internal sealed class ReturningNodes(Call call, MachineSetup setup, StatusReply 
     /// <exception cref="CliException">A node has not rejoined in time.</exception>
     public async Task RejoinAsync()
     {
-        var marker = DataFolder.Create(GuardOptions.DefaultDataDir, identityPath: null).SupersededPath;
+        var marker = Sessions.DataFolder.Create(GuardOptions.DefaultDataDir, identityPath: null).SupersededPath;
         foreach (var node in _nodes)
         {
             setup.Report(node.Machine.Host, "rejoining the cluster");

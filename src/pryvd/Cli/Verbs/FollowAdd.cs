@@ -5,7 +5,6 @@ using Pryvd.Cli.Client;
 using Pryvd.Cli.Formatting;
 using Pryvd.Cli.Git;
 using Pryvd.Cli.Parsing;
-using Pryvd.Commands;
 using Pryvd.Model;
 using Pryvd.Model.Git;
 using Pryvd.Specs.Compose;
@@ -113,7 +112,7 @@ internal static class FollowAdd
     private static async Task<GitSource?> ReadPreviousAsync(Call call, FollowStore store, string project)
     {
         var status = await call.Read(options => call.Daemon.Cluster.GetStatusAsync(new StatusRequest(), options));
-        if (status.SupportedVersion < FeatureVersions.GitBranches)
+        if (status.SupportedVersion < FollowRecord.MinVersion)
         {
             throw new CliException(
                 ExitCode.Conflict,

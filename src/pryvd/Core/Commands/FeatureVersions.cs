@@ -95,5 +95,4 @@ public static class FeatureVersions
     internal const uint NetworkOffAlert = 11;
     internal const uint TypedWork = 11;
     internal const uint FaultCodes = 11;
-    internal const uint GitBranches = 11;
 }

@@ -21,6 +21,9 @@ internal enum FollowState
 /// <param name="Version">The project's last version that needs no attention: a later one by a person pauses the follower.</param>
 internal sealed partial record FollowRecord(string Project, string Repository, string Branch, FollowState State, long Version)
 {
+    /// <summary>The command set that all nodes must support, because any of them may run the follower.</summary>
+    public const uint MinVersion = 11;
+
     public const string Key = "follow.state";
 
     /// <summary>The follower's secret variable with the private deploy key.</summary>
