@@ -1,7 +1,6 @@
 using Grpc.Core;
 using Pryv.Internal.V1;
 using Pryvd.Agent.Runner;
-using Pryvd.Model.Components;
 using Pryvd.Model.Users;
 using Job = Pryvd.Model.Jobs.Job;
 using JobWork = Pryvd.Model.Jobs.JobWork;
