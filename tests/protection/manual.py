@@ -43,7 +43,7 @@ LOSSES = {
     "About 30 s": Loss(30),
     "Up to a minute": Loss(60),
     "Up to a minute, and all writes until its lease ends": Loss(60, after=96),
-    "None within 2 minutes, then up to 2.5 minutes": Loss(60, after=90),
+    "None if the cut ends within 2 minutes, otherwise up to 2.5 minutes": Loss(60, after=90),
     "Up to 5 minutes": Loss(300),
     "Up to 5 minutes, unless the disk recovers": Loss(300),
 }
