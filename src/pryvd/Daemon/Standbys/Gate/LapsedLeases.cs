@@ -11,7 +11,7 @@ internal sealed class LapsedLeases(Func<ClusterState> state, NodeId node)
 {
     private const long ShownForMs = 15 * 60_000;
 
-    /// <summary>The generation in which each instance was last killed, and when.</summary>
+    /// <summary>The generation in which each instance was last killed, and when its lease had ended.</summary>
     private readonly ConcurrentDictionary<InstanceId, (long Generation, long BootMs)> _kills = new();
 
     private readonly ConcurrentDictionary<InstanceId, (string Effect, long BootMs)> _lapses = new();
@@ -32,11 +32,11 @@ internal sealed class LapsedLeases(Func<ClusterState> state, NodeId node)
         }
         else if (run.End is { Cause: RunEndCause.Fenced } end)
         {
-            _kills[instance] = (run.Generation, end.EndedBootMs);
+            _kills[instance] = (run.Generation, Math.Min(end.EndedBootMs, run.LeaseEndBootMs ?? long.MaxValue));
         }
         else if (run.End is null && _kills.TryRemove(instance, out var kill) && kill.Generation == run.Generation)
         {
-            Note(instance, $"was killed, and restarted {Age.Format(BootClock.NowMs() - kill.BootMs)} later", kill.BootMs);
+            Note(instance, $"was down for {Age.Format(BootClock.NowMs() - kill.BootMs)} and has restarted", BootClock.NowMs());
         }
         else if (run.Lapse is var (fromMs, untilMs))
         {
