@@ -1,7 +1,7 @@
-using EndToEnd.Components;
+using System.Diagnostics;
 using EndToEnd.Faults.Lab;
 using EndToEnd.Harness;
-using Pryvd.Tests.Snapshots;
+using Pryvd.Tests.Agent.Drivers.Containers;
 using Xunit.Abstractions;
 
 namespace EndToEnd.Dashboard;
@@ -11,27 +11,34 @@ public sealed class EverydayPageTests(ITestOutputHelper output) : AlertClusterTe
 {
     private const string Panel = "#panel";
 
-    [LabFact(BrowserFactAttribute.Browser, "restic", "mkfs.ext4")]
+    private const string Server = "image: localhost/tiny:1, restart: always, stop_signal: SIGKILL";
+
+    private const string Shop = $$"""
+        name: shop
+        x-pryvd: { constraints: [{ tag: node, not: n1 }], update: { healthy_for: 1s } }
+        services:
+          web: { {{Server}}, command: [sleep, "100000"] }
+          db: { {{Server}}, command: [sh, -c, "test -e /data/rows || echo row >/data/rows; exec sleep 100000"], volumes: ["data:/data"] }
+        volumes: { data: }
+        """;
+
+    private const string Site = $$"""
+        name: site
+        x-pryvd: { home: anywhere, constraints: [{ tag: node, is: n1 }], update: { healthy_for: 0s } }
+        services:
+          web: { {{Server}}, command: [sleep, "100000"] }
+          worker: { {{Server}}, command: [sleep, "100000"] }
+        """;
+
+    private static readonly TimeSpan QuorumLoss = TimeSpan.FromMinutes(3);
+
+    [LabFact(BrowserFactAttribute.Browser, "restic", "podman", "runc", TinyImage.Busybox, "/dev/fuse")]
     [Trait("Length", "Long")]
     public async Task V1_the_pages_follow_a_window_a_move_a_restore_a_drain_and_the_loss_of_two_nodes()
     {
-        await Nodes.FormAsync(Habitat.Plain, OnExt4(), OnExt4());
-        await RunAsync(["var", "set", .. PatientSettings]);
-        await StartComponentsAsync(
-            Component(
-                "shop",
-                $$"""
-                constraints: [{ tag: node, not: n1 }]
-                home: move
-                standby: 1m
-                parts:
-                  web: { {{Idle}} }
-                  db: { command: [sh, -c, 'echo row >"$PRYVD_DATA/rows"; exec sleep infinity'] }
-                """
-            ),
-            Component("site", $"{Idle}\nhome: anywhere\n{On("n1")}"),
-            Component("notes", $"{Idle}\nstandby: continuous\nconstraints: [{{ tag: node, not: n1 }}]")
-        );
+        var lab = await FormAsync();
+        (await UpAsync(Shop)).Ok();
+        (await UpAsync(Site)).Ok();
         await RunAsync("backup", "setup", Nodes[0].PathOf("backups"));
         using var ui = new CliLines(Nodes[0], "ui", "--no-browser");
         await using var browser = await DashboardSite.LaunchAsync();
@@ -39,39 +46,43 @@ public sealed class EverydayPageTests(ITestOutputHelper output) : AlertClusterTe
 
         await ScaleWithEnterAsync(tab);
         await AcceptAndSetWindowAsync(tab);
+        await ClearRollbackAsync(tab);
         var (home, standby) = await MoveAsync(tab);
         await RestoreAsync(tab);
-
-        // The second frequent backup finds no change.
-        await tab.GoAsync("components/notes");
-        await WaitAsync("a backup is skipped", async () =>
-            (await Nodes[0].Components.GetComponentAsync(new() { Name = "notes" }))
-                .Component
-                .Safety
-                ?.BackupInterval
-                ?.UnchangedSinceMs > 0
-        );
-        Assert.Contains("unchanged since", await RunAsync("component", "list"), StringComparison.Ordinal);
-        await tab.ShowsAsync("[data-live=safety]", "Last backup unchanged since the backup of");
-        await RunAsync("component", "delete", "notes", "--yes");
+        await SeeUnchangedBackupAsync(tab);
+        await LoseStandbyAsync(tab, lab, standby);
+        await LoseQuorumAsync(tab, lab);
 
         await RunAsync("node", "drain", standby.Name);
         await tab.GoAsync("nodes");
-        await tab.ShowsAsync($"[id='row-node:{standby.Name}']", "drained.*Standby of shop/0");
+        await tab.ShowsAsync($"[id='row-node:{standby.Name}']", "drained.*Standby of shop");
 
-        NodeProcesses.KillAll(home);
-        await tab.GoAsync("nodes/shop/0");
-        await tab.ShowsAsync($"[id='row-node:{home.Name}']", "dead");
-        await tab.ShowsAsync(Panel, $@"which hosts shop/0\S*, cannot be reached\. The");
-        await tab.ChooseAsync("Restart");
-        await tab.ShowsAsync("dialog .failure", $"^Nothing can be restarted, because {home.Name} does not answer");
-        await tab.CloseDialogAsync();
-
-        NodeProcesses.KillAll(standby);
-        await tab.ShowsAsync($"[id='row-node:{standby.Name}']", "unreachable");
-        await tab.ShowsAsync("#summary", "1 ready.*2 last seen healthy");
+        lab.Network.PowerOff(HostOf(standby));
+        lab.Network.PowerOff(HostOf(home));
+        await tab.ShowsAsync($"[id='row-node:{home.Name}']", "unreachable");
+        await tab.ShowsAsync("#summary", "1 ready.*last seen healthy");
         await tab.GoAsync("components/shop");
         await tab.ShowsAsync("[data-live=safety]", "Last backup unknown while a node does not answer");
+    }
+
+    [LabFact(BrowserFactAttribute.Browser, "podman", "runc", TinyImage.Busybox)]
+    [Trait("Length", "Long")]
+    public async Task V1_a_restart_and_the_output_of_a_project_on_a_dead_node_get_a_sentence()
+    {
+        var lab = await FormAsync();
+        (await UpAsync(Shop.Replace("x-pryvd: { ", "x-pryvd: { standby: none, ", StringComparison.Ordinal))).Ok();
+        var name = (await ShopAsync()).Instances[0].Node;
+        using var ui = new CliLines(Nodes[0], "ui", "--no-browser");
+        await using var browser = await DashboardSite.LaunchAsync();
+        await using var tab = await DashboardTab.OpenAsync(browser, await DashboardTab.AddressOfAsync(ui));
+
+        lab.Network.PowerOff(HostOf(Nodes.Nodes.Single(node => node.Name == name)));
+
+        await tab.GoAsync("nodes/shop/0");
+        await tab.ShowsAsync($"[id='row-node:{name}']", "dead");
+        await tab.ShowsAsync(Panel, @"which hosts shop\S*, cannot be reached\. The");
+        await tab.ChooseAsync("Restart");
+        await tab.ShowsAsync("dialog .failure", $"^Nothing can be restarted, because {name} does not answer");
     }
 
     private static async Task ScaleWithEnterAsync(DashboardTab tab)
@@ -98,9 +109,21 @@ public sealed class EverydayPageTests(ITestOutputHelper output) : AlertClusterTe
         await tab.ShowsAsync("#list", @"Maintenance window .*Next run \d+ \w+ \d\d:");
     }
 
+    private async Task ClearRollbackAsync(DashboardTab tab)
+    {
+        await tab.GoAsync("components/shop");
+        (await UpAsync(Shop.Replace("""[sleep, "100000"]""", "[/missing]", StringComparison.Ordinal))).Refused(1, "rolled back");
+        await tab.ShowsAsync("[data-live=standing]", "Update rolled back");
+
+        (await UpAsync(Shop)).Ok();
+
+        await tab.ShowsAsync("[data-live=standing]", "^State healthy(?!.*rolled back)");
+    }
+
     private async Task<(Node Home, Node Standby)> MoveAsync(DashboardTab tab)
     {
-        var first = (await Nodes[0].Components.GetComponentAsync(new() { Name = "shop" })).Component.Instances[0].Node;
+        await WaitUntilInSyncAsync();
+        var first = (await ShopAsync()).Instances[0].Node;
         var (standby, home) = first == Nodes[1].Name ? (Nodes[1], Nodes[2]) : (Nodes[2], Nodes[1]);
         await tab.GoAsync("components/shop");
         await tab.ClickAsync($"{Panel} .copies summary");
@@ -128,9 +151,75 @@ public sealed class EverydayPageTests(ITestOutputHelper output) : AlertClusterTe
         await tab.CloseDialogAsync();
     }
 
-    private Habitat OnExt4()
+    private async Task SeeUnchangedBackupAsync(DashboardTab tab)
     {
-        var disk = Own(new PrivateDisk("ext4", 8_000));
-        return new Habitat { Disk = disk.Shared, CommandPrefix = disk.Enter };
+        await tab.GoAsync("components/shop");
+        await WaitAsync("a backup is skipped", async () => (await ShopAsync()).Safety?.BackupInterval?.UnchangedSinceMs > 0);
+        Assert.Contains("unchanged since", await RunAsync("component", "list"), StringComparison.Ordinal);
+        await tab.ShowsAsync("[data-live=safety]", "Last backup unchanged since the backup of");
+    }
+
+    /// <summary>The standby's node has made the frequent backups.</summary>
+    private async Task LoseStandbyAsync(DashboardTab tab, LabMachines lab, Node standby)
+    {
+        var backupMs = (await ShopAsync()).Safety.BackupMs;
+        lab.Network.Unplug(HostOf(standby));
+        await AlertAsync("node_dead");
+
+        var safety = (await ShopAsync()).Safety;
+        Assert.True(safety.BackupMayBeNewer || safety.BackupMs >= backupMs, $"the last backup was at {backupMs}: {safety}");
+        await tab.ShowsAsync("[data-live=safety]", @"Last backup (unknown while|unchanged since|\d+ ?(s|m|min) ago)");
+        lab.Network.PlugIn(HostOf(standby));
+        await WaitUntilInSyncAsync();
+    }
+
+    private async Task LoseQuorumAsync(DashboardTab tab, LabMachines lab)
+    {
+        var hosts = Enumerable.Range(0, Nodes.Nodes.Count).ToList();
+        var cut = Stopwatch.StartNew();
+        hosts.ForEach(lab.Network.Unplug);
+        await WaitAsync("the quorum has been lost for long", () => Task.FromResult(cut.Elapsed > QuorumLoss));
+        hosts.ForEach(lab.Network.PlugIn);
+
+        await tab.GoAsync("nodes");
+        await tab.ShowsAsync("#list", "shop was down for [23] min");
+        await WaitUntilInSyncAsync();
+    }
+
+    private Task WaitUntilInSyncAsync() =>
+        WaitAsync("the standby is in sync", async () =>
+            (await ShopAsync()).Instances[0] is { State: "healthy", Standby.InSync: true }
+        );
+
+    private async Task<Pryv.V1.Component> ShopAsync() =>
+        (await Nodes[0].Components.GetComponentAsync(new() { Name = "shop" })).Component;
+
+    private int HostOf(Node node) => Nodes.Nodes.ToList().IndexOf(node);
+
+    private async Task<CommandResult> UpAsync(string compose)
+    {
+        var file = Path.Combine(Directory.CreateDirectory(Nodes[0].PathOf("project")).FullName, "compose.yaml");
+        await File.WriteAllTextAsync(file, compose);
+        return await Nodes[0].Cli("up", file, "--yes", "--timeout", "3m");
+    }
+
+    private async Task<LabMachines> FormAsync()
+    {
+        var lab = new LabMachines(3);
+        var engines = Enumerable.Range(0, 3).Select(host => Own(ContainerEngine.New(enter: lab.Enter(host)))).ToList();
+        Own(lab);
+        await Nodes.FormAsync([
+            .. engines.Select(
+                (engine, host) =>
+                    lab.HabitatOf(host) with
+                    {
+                        Environment = new Dictionary<string, string> { ["PRYVD_CONTAINER_ENGINE"] = engine.Socket },
+                    }
+            ),
+        ]);
+        await RunAsync(["var", "set", .. PatientSettings]);
+        TinyImage.Write(Nodes[0].PathOf("tiny.tar"), "localhost/tiny:1");
+        engines[0].Run("load", "-i", Nodes[0].PathOf("tiny.tar"));
+        return lab;
     }
 }
