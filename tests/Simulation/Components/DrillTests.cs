@@ -79,7 +79,7 @@ public sealed class DrillTests
         });
 
         RequireReturn(JobState.Failed);
-        Assert.StartsWith($"shop/0 did not become healthy on n{standby.Number}: ", Drill.Message, StringComparison.Ordinal);
+        Assert.StartsWith($"shop did not become healthy on n{standby.Number}: ", Drill.Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -179,7 +179,7 @@ public sealed class DrillTests
         _run.Advance(4_000);
         Start("shop/0");
         Until(() => !Drill.IsOpen);
-        Assert.Contains("the standby of shop/0 is not in sync", Drill.Message, StringComparison.Ordinal);
+        Assert.Contains("the standby of shop is not in sync", Drill.Message, StringComparison.Ordinal);
         Assert.Empty(Drills.LastResults(State));
     }
 

@@ -78,6 +78,24 @@ public sealed class DrainingTests
     }
 
     [Fact]
+    public void A_database_that_runs_apart_gives_the_requests_of_its_project_a_second_to_finish()
+    {
+        var db = Core0 with { Part = "db" };
+        var spec = Make.Spec("core") with { Owner = "shop", Parts = [new PartSpec { Name = "db", Command = ["db"] }] };
+        var world = new World { HasPrivateNetwork = true };
+        world.RestartDaemon();
+        world.Assign(Core0, (_, index) => Make.Assignment(Core0, index, spec));
+        world.RunFor(5_000);
+
+        RequestStop(world, restarts: false);
+        world.RunFor(990);
+        Assert.NotNull(world.Run(db));
+
+        world.RunFor(200);
+        Assert.Null(world.Run(db));
+    }
+
+    [Fact]
     public void A_node_that_has_seen_the_restart_request_but_not_the_new_status_has_not_confirmed()
     {
         var world = Make.Running(Routed);
