@@ -29,9 +29,9 @@ public sealed record CommandResult(string Line, int ExitCode, string Out, string
     {
         Exits(code);
 
-        // A command that waits prints notes first, depending on how long it takes.
-        var afterNotes = Error.Split('\n').FirstOrDefault(line => !line.StartsWith("note: ", StringComparison.Ordinal), "");
-        Assert.True(afterNotes.StartsWith("error: ", StringComparison.Ordinal), $"expected an error: {this}");
+        // Notes, and the question that a command could not ask, come before the error.
+        var hasError = Error.Split('\n').Any(line => line.StartsWith("error: ", StringComparison.Ordinal));
+        Assert.True(hasError, $"expected an error: {this}");
         Assert.All(expectedTexts, text => Assert.Contains(text, Error, StringComparison.OrdinalIgnoreCase));
         return this;
     }
