@@ -112,6 +112,9 @@ internal sealed record AgentContext
     /// <summary>The followers on this node that report how far they have replayed their log.</summary>
     public ConcurrentDictionary<InstanceId, ReplayLag> ReplayLags { get; } = new();
 
+    /// <summary>Makes the agent send its next report to the leader at once.</summary>
+    public Action RequestReport { get; set; } = () => { };
+
     /// <summary>Takes a running instance out of service until the data of removed users is deleted from it.</summary>
     public Action<InstanceId> SuspendForRemovedUsers { get; set; } = _ => { };
 

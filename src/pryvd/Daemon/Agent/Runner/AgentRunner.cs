@@ -81,7 +81,8 @@ internal sealed class AgentRunner(
         await context.Storage.MountAllAsync(CancellationToken.None);
         await using var effectRunner = new EffectRunner(context, PostAsync, _stop.Token);
         _effectRunner = effectRunner;
-        context.Work.Changed += () => _inbox.Writer.TryWrite(new AgentEvent.WorkChanged());
+        context.RequestReport = () => _inbox.Writer.TryWrite(new AgentEvent.WorkChanged());
+        context.Work.Changed += context.RequestReport;
         context.Network.TryReportIndex = index => _inbox.Writer.TryWrite(new AgentEvent.NetworkUpdated(index));
         context.SuspendForRemovedUsers = instance => _inbox.Writer.TryWrite(new AgentEvent.RemovedUsersFound(instance));
         Task RunWithRestart(string work, Func<Task> run) =>

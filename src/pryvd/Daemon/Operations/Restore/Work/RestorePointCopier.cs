@@ -15,7 +15,7 @@ internal sealed class RestorePointCopier(AgentContext context, InstanceId instan
 {
     public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
 
-    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(10);
 
     /// <summary>Returns the nodes that may have something to copy.</summary>
     public static IEnumerable<NodeId> NodesOf(ClusterState state, Assignment assignment) =>

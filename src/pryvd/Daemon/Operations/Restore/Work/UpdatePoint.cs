@@ -33,8 +33,10 @@ internal sealed class UpdatePoint(AgentContext context, Assignment assignment) :
     /// <returns>The time.</returns>
     public static async Task<long> AwaitPastAsync(AgentContext context, long timeMs, CancellationToken cancel)
     {
-        while (context.Session.Time.MinNowMs <= timeMs)
+        while ((context.Session.Leads ? context.Session.Time.NowMs : context.Session.Time.MinNowMs) <= timeMs)
         {
+            // The reply has the leader's time. Visitors would otherwise wait for the next regular report.
+            context.RequestReport();
             await Task.Delay(PollInterval, context.Session.Clock, cancel);
         }
 
