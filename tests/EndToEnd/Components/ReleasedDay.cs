@@ -152,11 +152,13 @@ internal sealed class ReleasedDay(TestCluster nodes, Action<string> log)
         "ui",
     ];
 
-    /// <summary>Commands and groups of commands that this day does not try yet. Most need machines or a container engine.</summary>
+    /// <summary>Commands and groups of commands that this day does not try yet. Most need machines or a container engine, or are short forms.</summary>
     private static readonly string[] UntriedCommands =
     [
+        "alert accept",
         "alert acknowledge",
         "backup prune",
+        "clone",
         "cluster",
         "component clone",
         "component restore",
@@ -168,15 +170,28 @@ internal sealed class ReleasedDay(TestCluster nodes, Action<string> log)
         "data pull",
         "data push",
         "data restore",
+        "delete",
         "dns",
+        "explain",
+        "failover",
+        "history",
         "https enable",
         "https status",
+        "maintenance",
+        "move",
         "namespace update",
         "network disable",
         "network enable",
         "node add",
+        "node rebalance",
         "node use-btrfs",
+        "notify add",
         "port-forward",
+        "restart",
+        "restore",
+        "rollback",
+        "take-over",
+        "trigger",
         "up",
     ];
 

@@ -18,5 +18,5 @@ tar -cP --exclude='config-*' --exclude=test --exclude=sitecustomize.py "$library
   tar -x -C "$root" 2>/dev/null
 cp -L --parents "${programs[@]}" "${libraries[@]}" "$root"
 ln -s /usr/sbin/mariadbd "$root/bin/"
-mariadb-install-db --no-defaults --user=root --datadir="$root/empty" --innodb-log-file-size=8M >/dev/null
+mariadb-install-db --no-defaults --user=root --datadir="$root/empty" --tmpdir="$root/tmp" --innodb-log-file-size=8M >/dev/null
 tar -cf "$1" -C "$root" .
