@@ -50,7 +50,7 @@ internal static class SnapshotHomeVerb
                 var pauseLimit = TimeSpan.FromMilliseconds(call.Value(pauseMs));
                 var snapshot = new HomeSnapshot(new AgentPaths(call.Value(data)), id, pauseLimit)
                 {
-                    ManifestPath = call.Value(manifest),
+                    ManifestPath = call.Optional(manifest),
                 };
                 await snapshot.TakeAsync(call.Value(target), call.Stop);
                 return ExitCode.Done;

@@ -34,11 +34,9 @@ internal static class Failure
             IOException { HResult: BrokenPipe } => new CliException(ExitCode.Done, ""),
             IOException or UnauthorizedAccessException => CliException.Failed(e.Message),
             ArgumentException { ParamName: "path" } => CliException.Usage("A file name is empty or contains a null character."),
+            // One line, because a job reports only the last line of a process that it has started.
             _ => CliException
-                .Failed(
-                    $"Internal error in pryvd ({e.GetType().Name}): {e.Message}",
-                    "this is a bug; please report it with the command that you ran"
-                )
+                .Failed($"Internal error in pryvd; this is a bug, please report it. {e.GetType().Name}: {e.Message}")
                 .WithCode(ErrorCodes.Internal),
         };
 
