@@ -20,12 +20,8 @@ public sealed class BackupCatalog(Repository repository) : IBackupCatalog
 
     /// <summary>Lists all backups, newest first.</summary>
     /// <exception cref="ResticException">The repository cannot be read.</exception>
-    public async Task<IReadOnlyList<StoredBackup>> ListAsync(CancellationToken cancel)
-    {
-        // Only the connection check has a timeout, because listing many backups can take long.
-        await OpenAsync(cancel);
-        return StoredBackup.ReadAll(await new Restic(repository).QueryAsync(["snapshots", "--json", "--no-lock"], cancel));
-    }
+    public async Task<IReadOnlyList<StoredBackup>> ListAsync(CancellationToken cancel) =>
+        StoredBackup.ReadAll(await ListJsonAsync(cancel));
 
     /// <summary>Restores one backup into a new folder.</summary>
     /// <returns>A readable summary with the size.</returns>
@@ -157,6 +153,30 @@ public sealed class BackupCatalog(Repository repository) : IBackupCatalog
                 $"{remaining} of {ids.Count} backups still exist at {repository.Location} although restic reported them as deleted. "
                     + "Check whether the server permits deletions."
             );
+        }
+    }
+
+    /// <summary>
+    /// Listing many backups can take long, so only a test of the connection has a timeout. Each start of restic takes half a
+    /// second, so that test runs only if the listing is slow.
+    /// </summary>
+    internal async Task<string> ListJsonAsync(CancellationToken cancel)
+    {
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+        var listing = new Restic(repository).QueryAsync(["snapshots", "--json", "--no-lock"], stop.Token);
+        try
+        {
+            if (await Task.WhenAny(listing, Task.Delay(OpenTimeout / 10, TimeProvider.System, stop.Token)) != listing)
+            {
+                await OpenAsync(cancel);
+            }
+
+            return await listing;
+        }
+        finally
+        {
+            await stop.CancelAsync();
+            await ((Task)listing).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 

@@ -6,8 +6,6 @@ namespace Pryvd.Backup;
 /// </summary>
 internal sealed class BackupPruner(Repository repository)
 {
-    private static readonly TimeSpan SlowListing = TimeSpan.FromSeconds(3);
-
     /// <summary>The instances that currently exist in the cluster.</summary>
     public BackupSubjects Subjects { get; init; } = BackupSubjects.Unknown;
 
@@ -24,7 +22,7 @@ internal sealed class BackupPruner(Repository repository)
     /// <exception cref="ResticException">The backups could not be deleted.</exception>
     public async Task<string> RunAsync(string cluster, string keep, DateTimeOffset now, CancellationToken cancel)
     {
-        var json = await ListAsync(cancel);
+        var json = await new BackupCatalog(repository).ListJsonAsync(cancel);
         var own = StoredBackup.ReadAll(json).Where(copy => copy.Cluster == cluster).ToList();
         var hasLogs = StoredBackup.ReadLogs(json).Count > 0;
         if (keep.Length == 0)
@@ -42,27 +40,6 @@ internal sealed class BackupPruner(Repository repository)
         return ended.Count == 0
             ? $"kept {keep}"
             : $"deleted the last backups of {Model.Clip.To(string.Join(", ", ended), 200)} (no longer in the cluster)";
-    }
-
-    /// <summary>Each start of restic takes half a second, so the repository's answer is tested only if the listing is slow.</summary>
-    private async Task<string> ListAsync(CancellationToken cancel)
-    {
-        using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        var listing = new Restic(repository).QueryAsync(["snapshots", "--json", "--no-lock"], stop.Token);
-        try
-        {
-            if (await Task.WhenAny(listing, Task.Delay(SlowListing, TimeProvider.System, stop.Token)) != listing)
-            {
-                await new BackupCatalog(repository).OpenAsync(cancel);
-            }
-
-            return await listing;
-        }
-        finally
-        {
-            await stop.CancelAsync();
-            await ((Task)listing).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
     }
 
     private async Task ForgetAsync(IEnumerable<StoredBackup> expired, bool hasLogs, CancellationToken cancel)
