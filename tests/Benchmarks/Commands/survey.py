@@ -36,8 +36,8 @@ user list; user show user7@example.com; user plan; user remove user7@example.com
 node list; node show n1; node plan; node tag n2 disk=fast; node cordon n3; node restore n3; node rebalance --yes
 network status; https export; maintenance show; notify list; namespace create staging; namespace list; namespace show staging; namespace delete staging --yes
 token create; token list; access list; raft peers; raft digest; snapshot save state.snapshot; snapshot inspect state.snapshot
-compose ps; compose logs; compose exec -T web true; compose run --rm -T web true; compose restart; compose stop; compose start; restart shop --yes
-backup create shop; backup create core; backup list; backup verify core/0; backup restore core/0 --yes; data list; job list; job show 1
+compose up -d --yes; compose ps; compose logs; compose exec -T web true; compose run --rm -T web true; compose restart; compose stop; compose start; restart shop --yes
+backup create shop; backup create core; backup list; backup verify core/0; backup restore core/0 --yes; backup restore shop --yes; data list; job list; job show 1
 clone shop copy --yes; delete copy --purge --yes; move shop; component move core/0; node drain n3 --yes; node restore n3; raft transfer n2
 component delete app1 --purge --yes; compose down
 """
@@ -94,9 +94,10 @@ def survey(scale: int, lines: list[str]) -> list[float | None]:
 def main() -> int:
     parser = argparse.ArgumentParser('make bench ARGS="survey ..."', description=__doc__)
     parser.add_argument("--scales", type=int, nargs="+", default=[1, 10], help="multiples of the usual size")
+    parser.add_argument("--only", default="", help="a pattern that selects the commands, such as 'backup|clone'")
     options = parser.parse_args()
     lab.enter(folder := Path(f"/tmp/pryvd-survey-{time.time_ns() // 1000}"))
-    lines = re.split(r"; |\n", LINES.strip())
+    lines = [line for line in re.split(r"; |\n", LINES.strip()) if re.search(options.only, line)]
     rows = list(zip(lines, *(survey(scale, lines) for scale in options.scales)))
     print(f"\n{'seconds at the sizes':48}{''.join(f'{scale:8}' for scale in options.scales)}")
     for line, *times in sorted(rows, key=lambda row: -(row[-1] or 0)):
