@@ -15,6 +15,11 @@ internal sealed class StandbyRegistry
 
     private readonly ConcurrentDictionary<InstanceId, TaskCompletionSource<RoundResult>> _lastRounds = new();
 
+    private TaskCompletionSource _requested = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    /// <summary>Completes at the next call of <see cref="RequestRounds"/>.</summary>
+    public Task Requested => Volatile.Read(ref _requested).Task;
+
     public IReadOnlyCollection<KeyValuePair<InstanceId, StandbyCopy>> All => _all.ToArray();
 
     public StandbyCopy? Find(InstanceId instance) => _all.GetValueOrDefault(instance);
@@ -27,8 +32,11 @@ internal sealed class StandbyRegistry
     /// Forces a number of syncs of a standby copy, even if no data has changed. Syncs alternate between two folders, so it takes
     /// two syncs to refresh all the data.
     /// </summary>
-    public void RequestRounds(InstanceId instance, int rounds) =>
+    public void RequestRounds(InstanceId instance, int rounds)
+    {
         _requestedRounds.AddOrUpdate(instance, rounds, (_, pending) => Math.Max(pending, rounds));
+        Interlocked.Exchange(ref _requested, new(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();
+    }
 
     public bool IsRoundRequested(InstanceId instance) => _requestedRounds.GetValueOrDefault(instance) > 0;
 

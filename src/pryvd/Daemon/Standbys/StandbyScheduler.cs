@@ -30,12 +30,14 @@ internal sealed class StandbyScheduler(StandbyManager standbys)
     {
         while (true)
         {
+            var requested = _context.Registry.Requested;
             await EndFinishedAsync();
             var state = _context.State;
             StartDue(state, cancel);
             ReportLeftovers(state);
             await Task.WhenAny([
                 AlignedDelay.WaitAsync(StandbyTimers.PollInterval, _context.Session.Clock, cancel),
+                requested,
                 .. _running.Select(running => running.Result),
             ]);
             cancel.ThrowIfCancellationRequested();

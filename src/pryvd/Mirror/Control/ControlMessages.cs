@@ -183,6 +183,9 @@ internal sealed record ReceiverRequest(
     /// <summary>Set if the tree of a new standby is a former home, which has every write before this time.</summary>
     public long? CompleteAtMs { get; init; }
 
+    /// <summary>The caller waits until the standby has every change before this time.</summary>
+    public long AwaitedMs { get; init; }
+
     /// <summary>Whether this standby has used up the disk's space, and so gives way before the others.</summary>
     public bool HasGrown { get; init; }
 }

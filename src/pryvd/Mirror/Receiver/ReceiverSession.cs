@@ -79,6 +79,7 @@ internal sealed class ReceiverSession(Standby standby, Link link)
         finally
         {
             _ended.Set();
+            standby.PingDue.Set();
             link.Abort();
             pinger.Join();
 
@@ -392,7 +393,8 @@ internal sealed class ReceiverSession(Standby standby, Link link)
             {
                 link.Send(Link.Begin(MessageKind.Ping).Write(standby.NowMs));
                 SendRepairs();
-            } while (!_ended.Wait(PingIntervalMs));
+                standby.PingDue.WaitOne(PingIntervalMs);
+            } while (!_ended.IsSet);
         }
         catch (Exception failure) when (Link.IsFailure(failure))
         {

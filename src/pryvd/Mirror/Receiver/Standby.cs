@@ -75,6 +75,9 @@ internal sealed class Standby
 
     public long NowMs => Environment.TickCount64 + ClockOffsetMs;
 
+    /// <summary>Makes the session ask the sender at once for its position, which advances the standby's time.</summary>
+    public AutoResetEvent PingDue { get; } = new(false);
+
     public ScrubRequest? Scrub { get; set; }
 
     /// <summary>Why the last sender cannot stream to this process, or null.</summary>

@@ -32,6 +32,11 @@ internal sealed class StandbySlot(string tree)
             }
 
             Standby.ClockOffsetMs = request.ClockOffsetMs;
+            if (request.AwaitedMs > Standby.Store.Journal.TimeMs)
+            {
+                Standby.PingDue.Set();
+            }
+
             Standby.Store.History.HasGrown = request.HasGrown;
             Standby.Scrub = request.Scrub ?? Standby.Scrub;
             Standby.Store.Scrub.Repairs = Standby.Scrub?.Repairs == true;

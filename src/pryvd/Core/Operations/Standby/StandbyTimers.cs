@@ -120,7 +120,10 @@ internal sealed class StandbyTimers
             var backoff = StandbySchedule.StoppedAtMs(state, assignment) is null
                 ? StandbySchedule.Backoff(configured, timers.UrgentFailures, urgentInterval: PollInterval)
                 : StandbySchedule.Backoff(PollInterval, timers.Failures);
-            return timers.HasWaited(PollInterval, backoff, now) ? RoundKind.Urgent : null;
+
+            // Visitors may be waiting for the first round of a request. Only its repetitions need a pause.
+            var interval = timers.WasUrgent ? PollInterval : TimeSpan.Zero;
+            return timers.HasWaited(interval, backoff, now) ? RoundKind.Urgent : null;
         }
 
         if (configured == TimeSpan.Zero || timers.Running is not null)
@@ -153,6 +156,7 @@ internal sealed class StandbyTimers
         if (kind != RoundKind.Watch)
         {
             (timers.Began, timers.Home, timers.IsContinuous) = (now, assignment.Node, Standbys.IsContinuous(assignment.Spec));
+            timers.WasUrgent = kind == RoundKind.Urgent;
             timers.MirroredSince = assignment.History.Sync.IsMirrored ? timers.MirroredSince ?? now : null;
         }
 
@@ -173,6 +177,9 @@ internal sealed class StandbyTimers
         public TimeSpan? Began { get; set; }
 
         public TimeSpan Ended { get; set; }
+
+        /// <summary>Whether that round was urgent.</summary>
+        public bool WasUrgent { get; set; }
 
         /// <summary>The node from which that round copied.</summary>
         public NodeId Home { get; set; }

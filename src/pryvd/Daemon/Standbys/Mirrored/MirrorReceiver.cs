@@ -65,7 +65,8 @@ internal sealed class MirrorReceiver(ClusterSession session, AgentPaths paths, I
         CancellationToken cancel,
         KeptPoints? kept = null,
         ScrubRequest? scrub = null,
-        long? completeAtMs = null
+        long? completeAtMs = null,
+        long awaitedMs = 0
     )
     {
         using var gate = await _locks.EnterAsync(instance, "", cancel);
@@ -92,6 +93,7 @@ internal sealed class MirrorReceiver(ClusterSession session, AgentPaths paths, I
         {
             ChangeLog = MirrorChangeLog.PathFor(paths.Home(instance)),
             CompleteAtMs = completeAtMs,
+            AwaitedMs = awaitedMs,
             HasGrown = Space.HasGrown(instance),
         };
         var reply = await receiver.CallAsync(request, cancel);

@@ -257,7 +257,7 @@ internal sealed class MirroredStandby(StandbyContext context, InstanceId instanc
         CancellationToken cancel
     )
     {
-        var reply = await context.Receiver.OpenAsync(instance, cancel);
+        var reply = await context.Receiver.OpenAsync(instance, cancel, awaitedMs: neededMs);
         var status = reply.Status!;
         var hasNewWrites = status.Durable != _confirmedPosition && context.NowMs - _confirmedMs >= BusyConfirmIntervalMs;
         var confirms = round.Confirms || (hasNewWrites && status.IsConnected);
