@@ -488,7 +488,7 @@ public static class RestoreJob
                 );
             }
 
-            return StepResult.Wait($"waits until {assignment.DisplayName} is healthy with the restored data");
+            return StepResult.Wait($"waiting until {assignment.DisplayName} is healthy with the restored data");
         });
 
     /// <summary>An earlier base backup gives the same data if its archived log is replayed to the same time.</summary>

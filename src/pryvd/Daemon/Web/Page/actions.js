@@ -47,9 +47,9 @@ const OF = {
     return [
       down && { label: `Fail over ${down.label} now`, open: () => failOver(down.id) },
       stopped && { label: 'Start', text: `${name} starts with its existing data.`, command: `pryvd component start ${name}`, does: change(name, 'start') },
-      !stopped && isScheduled && { label: 'Run now', text: `${name} runs now, in addition to its schedule.`, command: `pryvd component trigger ${name}`, does: change(name, 'restart') },
+      !stopped && isScheduled && { label: 'Run now', text: `${name} runs now, in addition to its schedule.`, command: `pryvd trigger ${name}`, does: change(name, 'restart') },
       !stopped && !isScheduled && running > 0 && unlessCutOff(instances, cluster, {
-        label: 'Restart', command: `pryvd component restart ${name}`, does: change(name, running > 1 ? 'restart_in_turn' : 'restart'),
+        label: 'Restart', command: `pryvd restart ${name}`, does: change(name, running > 1 ? 'restart_in_turn' : 'restart'),
         text: running > 1 ? `The ${running} running instances of ${name} restart one at a time, each after the previous one is healthy.` : `The only running instance of ${name} restarts. The component is unavailable meanwhile.`,
       }),
       updateOf(component).state === 'waiting' && { label: 'Continue the update', text: `All instances of ${name} get version ${component.version}, one at a time.`, command: `pryvd component promote ${name}`, does: change(name, 'promote') },
@@ -74,8 +74,8 @@ const OF = {
 
     return [
       instance.canFailOver && { label: 'Fail over now', open: () => failOver(id) },
-      state === 'scheduled' ? { label: 'Run now', text: `${id} runs now, in addition to its schedule.`, command: `pryvd component trigger ${id}`, does: change(id, 'restart') }
-        : wanted && unlessCutOff([instance], cluster, { label: 'Restart', text: `${id} restarts and is unavailable meanwhile.`, command: `pryvd component restart ${id}`, does: change(id, 'restart') }),
+      state === 'scheduled' ? { label: 'Run now', text: `${id} runs now, in addition to its schedule.`, command: `pryvd trigger ${id}`, does: change(id, 'restart') }
+        : wanted && unlessCutOff([instance], cluster, { label: 'Restart', text: `${id} restarts and is unavailable meanwhile.`, command: `pryvd restart ${id}`, does: change(id, 'restart') }),
       move([instance], cluster),
       hasData(instance) && backup(id),
     ];
@@ -123,7 +123,7 @@ async function failOver(id) {
     label: 'Fail over',
     fields: [{ name: 'off', label: `The machine of ${node}`, options: [...(leased ? [['', 'may still run: wait until its lease ends']] : []), ['off', 'is switched off']] }],
     text: ({ off }) => `${id} starts on ${standby?.node ?? 'its standby'} ${age}. Later writes are lost.${replaced}${off ? ` If ${node} still runs, both machines accept writes.` : ''}`,
-    command: ({ off }) => `pryvd component failover ${id}${off ? ' --machine-off' : ''}`,
+    command: ({ off }) => `pryvd failover ${id}${off ? ' --machine-off' : ''}`,
     does: ({ off }) => post('Jobs/MoveInstance', { instance: id, fromStandby: true, machineOff: true, ignoreLease: Boolean(off) }),
     isJob: true,
   });
@@ -156,7 +156,7 @@ function move(instances, cluster) {
       },
     ],
     text: values => `${chosen(values).id} moves away from ${chosen(values).node} with its data. It stops briefly at the end. If it does not become healthy there, the move is rolled back.`,
-    command: values => `pryvd component move ${chosen(values).id}${values.to ? ` --to ${values.to}` : ''}`,
+    command: values => `pryvd move ${chosen(values).id}${values.to ? ` --to ${values.to}` : ''}`,
     does: values => post('Jobs/MoveInstance', { instance: chosen(values).id, to: values.to }),
     isJob: true,
   };
@@ -189,7 +189,7 @@ async function restore({ id, instance, nodeId, role, timeMs }) {
 
   const effect = `${instance} restarts with the ${role === 'backup' ? 'backup' : 'copy'} from ${clock(timeMs)}. Later writes will be missing. The current data is kept for a day.`;
   ask({
-    label: 'Restore', text: [effect, ...warnings.map(({ message }) => message)].join(' '), command: `pryvd data restore ${id}`, isJob: true,
+    label: 'Restore', text: [effect, ...warnings.map(({ message }) => message)].join(' '), command: `pryvd restore --from ${id}`, isJob: true,
     does: async () => ({ versions: (await post('DataCopies/Restore', { sources: [{ instance, id, nodeId }] })).jobs }),
   });
 }
@@ -207,7 +207,7 @@ async function rollBack(name) {
   ask({
     label: 'Roll back', fields: [{ name: 'version', label: 'To', options: former.map(one => [one.version, describe(one)]), value: chosen.version }],
     text: `A previous version of ${name} is deployed again as a new version. Your own component file is not changed.`,
-    command: ({ version }) => `pryvd component rollback ${name} --to ${version}`,
+    command: ({ version }) => `pryvd rollback ${name} --to ${version}`,
     plan: ({ version }) => ({ former: { component: name, version }, namespace: /^_([^_]+)_/.exec(name)?.[1] }),
   });
 }
