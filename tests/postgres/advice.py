@@ -158,7 +158,7 @@ def fail_over_to_standby(shop: Shop) -> None:
 
     until("the standby has all commits", is_synced)
     machine = lose_machine(shop)
-    follow_explain(shop, "component failover", "--yes", "--machine-off")
+    follow_explain(shop, "failover", "--yes", "--machine-off")
     replace_machine(shop, machine)
     shop.others = others
     shop.apply()
@@ -193,7 +193,7 @@ def restore_damaged_page(shop: Shop) -> None:
     [(file,)] = shop.query("select current_setting('data_directory') || '/' || pg_relation_filepath('prices')")
     shop.any.pryvd("exec", "-T", "shop/db", "dd", f"of={file}", "bs=1", "seek=6000", "conv=notrunc", text="damage")
     assert attempt(*shop.any.command("backup", "create", "shop/db")).returncode
-    follow(shop, "alert list", "component restore", "--yes", TIME=utc(second))
+    follow(shop, "alert list", "restore", "--yes", TIME=utc(second))
     assert shop.query("select sum(price) from prices") == [(500_500,)]
     shop.history.writing.set()
 
@@ -208,7 +208,7 @@ def undo_restore(shop: Shop) -> None:
     result = attempt(*shop.any.command("backup", "restore", DATABASE, "--from", backup, "--yes"))
     assert result.returncode == 0 and "leaves out the commits" in result.stderr, result
     assert shop.query("select count(*) from orders")[0][0] < len(shop.history.acknowledged)
-    shop.any.pryvd(*re.findall(r"'pryvd (data restore \w+)'", result.stderr)[0].split(), "--yes")
+    shop.any.pryvd(*re.findall(r"'pryvd (restore --from \w+)'", result.stderr)[0].split(), "--yes")
     shop.history.writing.set()
 
 

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using System.Text.RegularExpressions;
 using EndToEnd.Faults.Lab;
 using EndToEnd.Harness;
 using Pryvd.Tests.Agent.Drivers.Containers;
@@ -71,7 +72,8 @@ public sealed class CloneTests(ITestOutputHelper output) : ClusterTest(output)
         (await node.Cli("component", "clone", "shop", "test")).Refused(5, "exists already");
         (await node.Cli("component", "clone", "shop", "shop")).Refused(5, "choose another name");
         (await node.Cli("component", "clone", "nothing", "other")).Refused(4);
-        (await ApplyAsync(Shop.Replace("component: shop", "component: test", StringComparison.Ordinal))).Refused(5, "is a clone");
+        var namedLikeClone = Regex.Replace(Shop, @"(?<=component: )shop|shop(?=\.example)", "test");
+        (await ApplyAsync(namedLikeClone)).Refused(5, "is a clone");
         (await node.Cli("component", "scale", "test=2", "--yes")).Exits(5);
         (await ApplyAsync((await node.Cli("component", "export", "test")).Ok().Out)).Ok();
 

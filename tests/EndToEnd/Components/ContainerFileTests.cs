@@ -44,7 +44,7 @@ public sealed class ContainerFileTests(ITestOutputHelper output) : ClusterTest(o
 
     [ContainerFact]
     [Trait("Length", "Long")]
-    public async Task A_move_repeats_no_finished_task_and_leaves_no_container_behind()
+    public async Task A_move_repeats_no_finished_task_and_a_deletion_leaves_no_container_on_either_node()
     {
         static string Once(string name) =>
             $"  {name}: {{ image: '{Image}', restart: 'no', volumes: ['rows:/rows'], command: [sh, -c, 'echo run >>/rows/{name}'] }}\n";
@@ -57,10 +57,12 @@ public sealed class ContainerFileTests(ITestOutputHelper output) : ClusterTest(o
         var home = Nodes.Nodes.Single(node => Directory.Exists($"{node.DataDir}/homes/shop/0"));
         await ExpectAsync(kept: false, $"component move shop/0 --to {Nodes.Nodes.First(node => node != home).Name} --yes");
         await UntilRunsAsync("run run");
-        await Until.Holds("only the running container exists", () => Task.FromResult(Containers() == 1), Timeout);
 
         await RunAsync("compose start import");
         await UntilRunsAsync("run run run");
+
+        await RunAsync("component delete shop --yes");
+        await Until.Holds("all containers are removed", () => Task.FromResult(Containers() == 0), Timeout);
     }
 
     private async Task StartAsync(int nodes, string services)

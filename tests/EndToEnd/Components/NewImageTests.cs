@@ -29,7 +29,7 @@ public sealed class NewImageTests(ITestOutputHelper output) : ClusterTest(output
     {
         await StartShopAsync(Hooks);
         var plan = await Nodes[0].Cli("component", "plan", await WriteAsync(version: 2, Damage, Hooks));
-        Assert.Contains("shop gets no restore point", $"{plan}", StringComparison.Ordinal);
+        Assert.Contains("shop/0 gets no restore point", $"{plan}", StringComparison.Ordinal);
 
         (await Nodes[0].Cli("backup", "setup", Nodes[0].PathOf("backups"))).Ok();
         await FailAndUndoAsync(Hooks);
@@ -54,7 +54,7 @@ public sealed class NewImageTests(ITestOutputHelper output) : ClusterTest(output
             .Single(item => $"{item.GetProperty("cause")}" == "the restore point of a deploy");
         (await Nodes[0].Cli("job", "watch", $"{job.GetProperty("id")}")).Exits(1);
         var deploy = await Nodes[0].Cli("component", "apply", file, "--yes", "--timeout", "2m");
-        Assert.Contains("shop gets no restore point", $"{deploy.Ok()}", StringComparison.Ordinal);
+        Assert.Contains("shop/0 gets no restore point", $"{deploy.Ok()}", StringComparison.Ordinal);
     }
 
     /// <summary>The plan checks only the size of the data, and no snapshot has folders that are nested this deeply.</summary>
@@ -71,7 +71,7 @@ public sealed class NewImageTests(ITestOutputHelper output) : ClusterTest(output
         Assert.DoesNotContain("gets no restore point", $"{refused}", StringComparison.Ordinal);
 
         var deploy = await Nodes[0].Cli("component", "apply", file, "--yes", "--timeout", "2m");
-        Assert.Contains("shop gets no restore point", $"{deploy.Ok()}", StringComparison.Ordinal);
+        Assert.Contains("shop/0 gets no restore point", $"{deploy.Ok()}", StringComparison.Ordinal);
     }
 
     private async Task StartShopAsync(string keys)

@@ -190,6 +190,7 @@ internal sealed class ReleasedDay(TestCluster nodes, Action<string> log)
         "restart",
         "restore",
         "rollback",
+        "show",
         "take-over",
         "trigger",
         "up",

@@ -53,7 +53,7 @@ public sealed class StandbyTests(ITestOutputHelper output) : ClusterTest(output)
 
         // Failover is rejected while the home node still answers.
         var refused = await other.Cli("component", "failover", Instance, "--yes", "--timeout", "30s");
-        Assert.True(refused.ExitCode != 0 && refused.Error.Contains("component move", StringComparison.Ordinal), $"{refused}");
+        Assert.True(refused.ExitCode != 0 && refused.Error.Contains("pryvd move", StringComparison.Ordinal), $"{refused}");
 
         var killedAt = Now;
         NodeProcesses.KillAll(home);

@@ -47,10 +47,10 @@ public sealed class UndoDeployTests(ITestOutputHelper output) : StandbyDatabaseT
         var undone = (await RunAsync([.. undo, "--yes"])).Ok();
         Assert.Equal("a b a.txt b.txt", await NotesAsync("notes", "list"));
         var status = (await RunAsync("status")).Out;
-        Assert.StartsWith("PROJECT", status, StringComparison.Ordinal);
+        Assert.Contains("\nPROJECT", status, StringComparison.Ordinal);
         Assert.DoesNotContain("is rolled back", status, StringComparison.Ordinal);
 
-        var replaced = Regex.Match(undone.Out, @"data restore (\w+)").Groups[1].Value;
+        var replaced = Regex.Match(undone.Out, @"restore --from (\w+)").Groups[1].Value;
         (await RunAsync("component", "clone", "notes", "old", "--from", replaced, "--yes")).Ok();
         Assert.Equal("damaged damaged", await NotesAsync("old", "list"));
 

@@ -31,6 +31,7 @@ public sealed class EverydayPageTests(ITestOutputHelper output) : AlertClusterTe
         """;
 
     private static readonly TimeSpan QuorumLoss = TimeSpan.FromMinutes(3);
+    private static readonly TimeSpan TwoFrequentBackups = TimeSpan.FromMinutes(9);
 
     [LabFact(BrowserFactAttribute.Browser, "restic", "podman", "runc", TinyImage.Busybox, "/dev/fuse")]
     [Trait("Length", "Long")]
@@ -57,8 +58,8 @@ public sealed class EverydayPageTests(ITestOutputHelper output) : AlertClusterTe
         await tab.GoAsync("nodes");
         await tab.ShowsAsync($"[id='row-node:{standby.Name}']", "drained.*Standby of shop");
 
-        lab.Network.PowerOff(HostOf(standby));
-        lab.Network.PowerOff(HostOf(home));
+        PowerOff(lab, standby);
+        PowerOff(lab, home);
         await tab.ShowsAsync($"[id='row-node:{home.Name}']", "unreachable");
         await tab.ShowsAsync("#summary", "1 ready.*last seen healthy");
         await tab.GoAsync("components/shop");
@@ -76,7 +77,7 @@ public sealed class EverydayPageTests(ITestOutputHelper output) : AlertClusterTe
         await using var browser = await DashboardSite.LaunchAsync();
         await using var tab = await DashboardTab.OpenAsync(browser, await DashboardTab.AddressOfAsync(ui));
 
-        lab.Network.PowerOff(HostOf(Nodes.Nodes.Single(node => node.Name == name)));
+        PowerOff(lab, Nodes.Nodes.Single(node => node.Name == name));
 
         await tab.GoAsync("nodes/shop/0");
         await tab.ShowsAsync($"[id='row-node:{name}']", "dead");
@@ -154,7 +155,12 @@ public sealed class EverydayPageTests(ITestOutputHelper output) : AlertClusterTe
     private async Task SeeUnchangedBackupAsync(DashboardTab tab)
     {
         await tab.GoAsync("components/shop");
-        await WaitAsync("a backup is skipped", async () => (await ShopAsync()).Safety?.BackupInterval?.UnchangedSinceMs > 0);
+        await Until.Holds(
+            "a backup is skipped",
+            async () => (await ShopAsync()).Safety?.BackupInterval?.UnchangedSinceMs > 0,
+            TwoFrequentBackups,
+            TimeSpan.FromSeconds(1)
+        );
         Assert.Contains("unchanged since", await RunAsync("component", "list"), StringComparison.Ordinal);
         await tab.ShowsAsync("[data-live=safety]", "Last backup unchanged since the backup of");
     }
@@ -193,6 +199,13 @@ public sealed class EverydayPageTests(ITestOutputHelper output) : AlertClusterTe
 
     private async Task<Pryv.V1.Component> ShopAsync() =>
         (await Nodes[0].Components.GetComponentAsync(new() { Name = "shop" })).Component;
+
+    private void PowerOff(LabMachines lab, Node node)
+    {
+        lab.Network.Unplug(HostOf(node));
+        node.Kill();
+        lab.Network.PowerOff(HostOf(node));
+    }
 
     private int HostOf(Node node) => Nodes.Nodes.ToList().IndexOf(node);
 

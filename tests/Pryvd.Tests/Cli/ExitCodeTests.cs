@@ -84,7 +84,7 @@ public sealed class ExitCodeTests
         await using var daemon = await FakeDaemon.Started();
         var run = await CliRun.RunAsync(daemon, "node", "show", "n1");
         Assert.Equal(ExitCode.Failed, run.ExitCode);
-        Assert.Equal(2, run.Error.ToString().TrimEnd().Split('\n').Length);
+        Assert.Single(run.Error.ToString().TrimEnd().Split('\n'));
     }
 
     [Fact]

@@ -97,8 +97,12 @@ public sealed class SourcesTests : IAsyncLifetime
 
         Assert.Equal(["n1", "n2"], Names(await Query("http", address + "machines")));
         Assert.Contains("404", (await Query("http", address + "other")).Error, StringComparison.Ordinal);
-        server.Close();
-        Assert.Contains("refused", (await Query("http", address + "machines")).Error, StringComparison.Ordinal);
+
+        // A closed server would not do: a process that another test is starting can still hold its socket.
+        using var notListening = new Socket(SocketType.Stream, ProtocolType.Tcp);
+        notListening.Bind(new IPEndPoint(IPAddress.Loopback, 0));
+        var port = ((IPEndPoint)notListening.LocalEndPoint!).Port;
+        Assert.Contains("refused", (await Query("http", $"http://127.0.0.1:{port}/")).Error, StringComparison.Ordinal);
         Assert.NotEmpty((await Query("http", "http://:::/")).Error);
     }
 
