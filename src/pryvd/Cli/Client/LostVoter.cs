@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
+using Grpc.Core;
 using Pryv.V1;
 using Pryvd.Cli.Formatting;
 using Pryvd.Cli.Parsing;
@@ -31,9 +32,27 @@ internal sealed class LostVoter(Call call, string name, string survivor, long kn
     /// <summary>Returns null unless the connected node is the second of two members, and has lost its voter.</summary>
     public static async Task<LostVoter?> FindAsync(Call call)
     {
-        var status = await call.Once(options => call.Daemon.Cluster.GetStatusAsync(new StatusRequest(), options));
-        var others = status.Members.Where(member => member.Name != status.Node).ToList();
-        return !status.Quorum && LostQuorum.MayNeedRecovery(status) && others is [{ Role: "voter" } voter]
+        var status = await StatusAsync(call);
+        if (status.Members.Where(member => member.Name != status.Node).ToList() is not [{ Role: "voter" } voter])
+        {
+            return null;
+        }
+
+        if (status.Quorum)
+        {
+            // The voter may have been switched off a moment ago. A confirmed read finds that out.
+            try
+            {
+                await call.Read(options => call.Daemon.Nodes.ListNodesAsync(new ListNodesRequest(), options));
+                return null;
+            }
+            catch (RpcException failure) when (failure.StatusCode is StatusCode.Unavailable or StatusCode.DeadlineExceeded)
+            {
+                status = await StatusAsync(call);
+            }
+        }
+
+        return !status.Quorum && LostQuorum.MayNeedRecovery(status)
             ? new LostVoter(call, voter.Name, status.Node, LossesIn(status).Select(loss => loss.SinceMs).DefaultIfEmpty().Max())
             : null;
     }
@@ -87,7 +106,7 @@ internal sealed class LostVoter(Call call, string name, string survivor, long kn
         });
 
         // No job was followed, so only the alerts say what the failovers may have lost.
-        var status = await call.Once(options => call.Daemon.Cluster.GetStatusAsync(new StatusRequest(), options));
+        var status = await StatusAsync(call);
         var losses = LossesIn(status).Where(loss => loss.SinceMs > knownLossMs).Select(loss => loss.Text).ToList();
         call.Output.Print(
             new JsonObject
@@ -100,6 +119,9 @@ internal sealed class LostVoter(Call call, string name, string survivor, long kn
         );
         return ExitCode.Done;
     }
+
+    private static Task<StatusReply> StatusAsync(Call call) =>
+        call.Once(options => call.Daemon.Cluster.GetStatusAsync(new StatusRequest(), options));
 
     private static IEnumerable<Need> LossesIn(StatusReply status) =>
         status.Needs.Where(alert => alert.Code == AlertCode.WritesLost.Name);
