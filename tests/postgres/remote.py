@@ -26,7 +26,7 @@ def start_sshd(machine: Machine) -> str:
         run("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", key)
     known.write_text(f"* {key.with_suffix('.pub').read_text()}")
     write_program(ssh, f'exec {shutil.which("ssh")} -F none -i {key} -o UserKnownHostsFile={known} "$@"')
-    write_program(own / "bin/systemctl", "echo systemd 252")
+    write_program(own / "bin/systemctl", '[ "$1" = show ] || echo systemd 252')
     write_program(own / "bin/pryvd", f'DOTNET_ROOT={os.environ.get("DOTNET_ROOT", "")} exec {PRYVD} "$@"')
     (own / "sshd.conf").write_text(
         f"HostKey {key}\nAuthorizedKeysFile {key}.pub\nStrictModes no\nSetEnv PATH={own}/bin:{os.environ['PATH']}\n"
