@@ -27,6 +27,11 @@ SEED = int(os.environ.get("SEED") or 1)
 # The longest time between the cut of the link and that of the power, in seconds.
 MAX_GAP = 0.3
 LEASE_SECONDS, FLUSH_SECONDS = 4, 2
+# After a power cut, ext4 can leave zeros at the end of a file that was not flushed, and Redis refuses such a log.
+CUT_ZEROS = ("/usr/bin/python3", "-S", "-c", """import glob, os
+for path in glob.glob("/data/appendonlydir/*.incr.aof"):
+    if (end := open(path, "rb").read().find(0)) >= 0:
+        os.truncate(path, end)""")
 chance = random.Random(SEED)
 
 
@@ -227,6 +232,7 @@ def home_crashes_out_of_sync(ledger: Ledger) -> None:
         names.clear()
     ledger.await_alert("unflushed_writes_lost")
     until("the standby's state is kept", lambda: "diverged" in ledger.third.pryvd("data", "list", "ledger"), interval=1)
+    until("Redis' log is repaired", lambda: attempt(*ledger.third.command("compose", "run", "--rm", "-T", "--no-deps", "redis", *CUT_ZEROS)).returncode == 0)
 
 
 def silences(ledger: Ledger) -> None:
