@@ -318,7 +318,7 @@ else ifeq ($(firstword $(ARGS)),mirror)
 	PRYVD=$(OUT)/publish/pryvd tests/Benchmarks/Mirror/compare.py $(wordlist 2,$(words $(ARGS)),$(ARGS))
 else ifeq ($(firstword $(ARGS)),distances)
 	$(PREPARE) apps images released
-	rm -rf $(OUT)/released-mirror; mkdir $(OUT)/released-mirror; git archive d1602542 | tar -x -C $(OUT)/released-mirror
+	rm -rf $(OUT)/released-mirror; mkdir $(OUT)/released-mirror; git archive fb48e45b | tar -x -C $(OUT)/released-mirror
 	cd $(OUT)/released-mirror; $(COMPILER) publish src/pryvd/MirrorProgram --nologo -v quiet -c Release -r $(RUNTIME) -o out -p:CppCompilerAndLinker=gcc
 	cp $(MACHINES)/released/pryvd $(OUT)/released-mirror/out/
 	PRYVD=$(OUT)/publish/pryvd RELEASED=$(OUT)/released-mirror/out/pryvd tests/Benchmarks/Mirror/distances.py $(wordlist 2,$(words $(ARGS)),$(ARGS))

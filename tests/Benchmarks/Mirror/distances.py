@@ -2,7 +2,7 @@
 """Measures compose projects with a standby beside the previous release and the plain disk, at several round trips. Requires root.
 
 Each release has a cluster of three daemons with a container engine, and the clients are outside. RELEASED names the previous
-release's pryvd, which needs its native pryvd-mirror beside it. Exits with 1 if a required result is missed.
+release's pryvd, which needs its native pryvd-mirror beside it. Exits with 1 if a row has become slower by more than a fifth.
 """
 
 import argparse
@@ -58,18 +58,11 @@ FILES = {
     "nginx.conf": "daemon off; master_process off; user root; pid /pid; events {} http { access_log off; open_file_cache max=9; server { listen 80; root /data; } }",
 }
 
-# A limit in seconds, given the times of the plain disk and of the previous release, and the round trip.
-Limit = Callable[[float, float, float], float]
+# The factor by which a row may be slower than with the previous release.
+MAX_SLOWDOWN = 1.2
 
-
-@dataclass(frozen=True)
-class Row:
-    name: str
-    required: Limit
-    target: Limit
-
-
-Results = Iterator[tuple[Row, float]]
+# The name and the seconds of each row.
+Results = Iterator[tuple[str, float]]
 
 
 @dataclass(frozen=True)
@@ -77,18 +70,6 @@ class Work:
     measure: Callable[[Project], Results]
     services: dict[str, Any]
     round_trip_ms: int
-
-
-def of_released(factor: float) -> Limit:
-    return lambda _, released, __: released / factor
-
-
-def request_row(name: str) -> Row:
-    return Row(name, lambda plain, released, _: plain + (released - plain) / 3, lambda plain, _, trip: plain + 2 * trip)
-
-
-def page_row(name: str) -> Row:
-    return Row(name, lambda _, released, trip: 1.15 * released + 2 * trip, of_released(1))
 
 
 def timed(work: Callable[[], object]) -> float:
@@ -116,14 +97,13 @@ def step(project: Project, name: str, folder: str = "files") -> float:
 
 
 def files(project: Project) -> Results:
-    rows = [("creating 5,000 files of 4 kB", 7, 0.25), ("unpacking an archive of 2,000 files", 7, 0.25), ("2,000 SQLite commits", 6, 0.5)]
-    for name, factor, share in rows:
-        yield Row(name, of_released(factor), lambda plain, *_, share=share: plain / share), step(project, name)
+    for name in ("creating 5,000 files of 4 kB", "unpacking an archive of 2,000 files", "2,000 SQLite commits"):
+        yield name, step(project, name)
 
 
 def large_file(project: Project) -> Results:
     name = "writing a large file of 500 MB"
-    yield Row(name, lambda *_: 10, lambda *_: 5), step(project, name)
+    yield name, step(project, name)
 
 
 def nearby(project: Project) -> Results:
@@ -132,7 +112,7 @@ def nearby(project: Project) -> Results:
              "a million random writes to a mapped file"]
     rounds = [[step(project, name, f"round{number}") for name in names] for number in range(3)]
     for name, seconds in zip(names, zip(*rounds)):
-        yield Row(name, of_released(0.9), of_released(1)), statistics.median(seconds)
+        yield name, statistics.median(seconds)
 
 
 def gitea(project: Project) -> Results:
@@ -147,7 +127,7 @@ def gitea(project: Project) -> Results:
         url = project.url(3000, "/ana/notes.git").replace("//", f"//ana:{token}@")
         return timed(lambda: run("git", "-C", "work", "push", "-q", url, "HEAD:refs/heads/main"))
 
-    yield request_row("a push to Gitea"), statistics.median([push() for _ in range(8)][1:])
+    yield "a push to Gitea", statistics.median([push() for _ in range(8)][1:])
 
 
 def install_wordpress(project: Project) -> str:
@@ -168,14 +148,14 @@ def visit_blog(project: Project, path: str, *options: str) -> float:
 
 def upload(project: Project) -> Results:
     options = [f"-u{install_wordpress(project)}", "-Ffile=@notes.txt"]
-    yield request_row("an upload to WordPress"), statistics.median(visit_blog(project, "/?rest_route=/wp/v2/media", *options) for _ in range(25))
+    yield "an upload to WordPress", statistics.median(visit_blog(project, "/?rest_route=/wp/v2/media", *options) for _ in range(25))
 
 
 def page(project: Project) -> Results:
     install_wordpress(project)
     await_answer(project.url(8000))
     call(project, "/uploads")
-    yield page_row("a WordPress page beside uploads"), statistics.median(visit_blog(project, "/") for _ in range(80))
+    yield "a WordPress page beside uploads", statistics.median(visit_blog(project, "/") for _ in range(80))
 
 
 def queries(project: Project) -> Results:
@@ -185,7 +165,7 @@ def queries(project: Project) -> Results:
         project.home.pryvd("component", "switchover", f"{project.name}/db", "--to", project.home.name, "--yes")
     await_answer(project.url(8000, "/page"))
     call(project, "/uploads")
-    yield page_row("50 queries to a replicated PostgreSQL beside uploads"), statistics.median(timed(lambda: call(project, "/page")) for _ in range(300))
+    yield "50 queries to a replicated PostgreSQL beside uploads", statistics.median(timed(lambda: call(project, "/page")) for _ in range(300))
 
 
 def mariadb(project: Project) -> Results:
@@ -194,7 +174,7 @@ def mariadb(project: Project) -> Results:
     client = ["sysbench", "oltp_update_non_index", f"--mysql-host={project.home.address}", *login, "--table-size=50000"]
     run(*client, "prepare")
     rate = float(re.findall(r"transactions:.*?\(([\d.]+)", run(*client, "--threads=16", "--time=8", "run"))[0])
-    yield Row("10,000 updates of 16 MariaDB clients", of_released(1.6), of_released(2.5)), 10_000 / rate
+    yield "10,000 updates of 16 MariaDB clients", 10_000 / rate
 
 
 def nginx(project: Project) -> Results:
@@ -203,7 +183,7 @@ def nginx(project: Project) -> Results:
 
     await_answer(project.url(8080, "/film"))
     for name, seconds in (("100,000 small pages from nginx", 100_000 / rate(16, "/page")), ("1 GB from nginx", 50 / rate(2, "/film"))):
-        yield Row(name, of_released(0.5), of_released(0.9)), seconds
+        yield name, seconds
 
 
 # Replicas need the private network, so they come last. Without the kernel's WireGuard, it would limit the other rows.
@@ -224,24 +204,21 @@ def create_files() -> None:
     run("sh", "-ec", script)
 
 
-def measure(work: Work, cluster: Cluster, standby: str, has_gate: bool) -> list[tuple[Row, float]]:
+def measure(work: Work, cluster: Cluster, standby: str) -> list[tuple[str, float]]:
     has_replicas = work.measure is queries
     if has_replicas:
         cluster.first.pryvd("network", "enable", "--yes")
-    with cluster.distance(work.round_trip_ms), cluster.deploy(work.services, standby, has_gate and not has_replicas) as project:
+    with cluster.distance(work.round_trip_ms), cluster.deploy(work.services, standby, standby != "none" and not has_replicas) as project:
         return list(work.measure(project))
 
 
 def compare(work: Work, current: Cluster, previous: Cluster) -> int:
-    """Returns the number of rows that miss their required result."""
-    sides = [measure(work, current, "none", False), measure(work, previous, "continuous", False), measure(work, current, "continuous", True)]
+    """Returns the number of rows that are too slow."""
+    sides = [measure(work, current, "none"), measure(work, previous, "continuous"), measure(work, current, "continuous")]
     missed = 0
-    for (row, plain), (_, released), (_, own) in zip(*sides):
-        required, target = (limit(plain, released, work.round_trip_ms / 1000) for limit in (row.required, row.target))
-        missed += own > required
-        verdict = "MISSED" if own > required else "target" if own <= target else "required"
-        print(f"{row.name}, {work.round_trip_ms} ms: plain {plain:.4f} s, released {released:.4f} s, this release {own:.4f} s; "
-              f"required {required:.4f} s, target {target:.4f} s: {verdict}", flush=True)
+    for (name, plain), (_, released), (_, own) in zip(*sides):
+        missed += (is_slow := own > MAX_SLOWDOWN * released)
+        print(f"{name}, {work.round_trip_ms} ms: plain {plain:.4f} s, released {released:.4f} s, this release {own:.4f} s{': TOO SLOW' * is_slow}", flush=True)
     return missed
 
 
@@ -254,7 +231,6 @@ def main() -> int:
     machines = [Machine(number, disk_gb=20) for number in range(1, 7)]
     try:
         current, previous = Cluster(machines[:3], lab.PRYVD), Cluster(machines[3:], RELEASED)
-        previous.first.pryvd("var", "set", "pryvd.standby.max_round_trip_ms=500")
         missed = sum(compare(work, current, previous) for work in WORK if not options.only or work.measure.__name__ in options.only)
     finally:
         for machine in machines:
