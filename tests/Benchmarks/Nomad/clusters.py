@@ -135,7 +135,8 @@ class Pryvd(Cluster):
         ]
         lines += ["home: move"] if service.kind == "data" else ["home: anywhere", "exclusive: false"]
         if service.kind != "sleep":
-            lines += [f"ports: {{ http: {service.port or 'auto'} }}", "checks: [{ http: /, every: 1s }]"]
+            port = f"{{ node: {service.port}, public: true }}" if service.port else "auto"
+            lines += [f"ports: {{ http: {port} }}", "checks: [{ http: /, every: 1s }]"]
         if service.healthy_seconds:
             lines += [f"update: {{ healthy_for: {service.healthy_seconds}s, parallel: {service.parallel} }}"]
         self.console.write("/root/service.yaml", "\n".join(lines) + "\n")
