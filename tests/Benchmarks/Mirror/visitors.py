@@ -34,7 +34,7 @@ IMAGE = Image("localhost/ledger:1", Path("image.tar"))
 PORT, SECONDS = 8000, 4
 CROWD_PORT, CONNECTIONS, REQUEST_TIMEOUT_SECONDS = 8001, 3000, 10
 SERVICES = {"app": {"image": IMAGE, "command": ["/usr/bin/python3", "-S", "/visited.py"], "ports": [f"{PORT}:{PORT}", f"{PORT}:{PORT}/udp", f"{CROWD_PORT}:{CROWD_PORT}"],
-                    "ulimits": {"nofile": 2 * CONNECTIONS},
+                    "ulimits": {"nofile": 2 * CONNECTIONS, "nproc": 1000},
                     "volumes": ["data:/data", "./visited.py:/visited.py:ro"]}}
 SWITCH, VISITOR, VISITOR_ROUND_TRIP_MS = "10.77.0.254", "10.78.0.2", 30
 DATAGRAMS_PER_SECOND, DATAGRAM_BYTES = 6000, 1200
