@@ -97,8 +97,14 @@ def step(project: Project, name: str, folder: str = "files") -> float:
 
 
 def files(project: Project) -> Results:
-    for name in ("creating 5,000 files of 4 kB", "unpacking an archive of 2,000 files", "2,000 SQLite commits"):
+    for name in ("creating 5,000 files of 4 kB", "unpacking an archive of 2,000 files"):
         yield name, step(project, name)
+
+
+def commits(project: Project) -> Results:
+    """In a project of its own, because the standby applies the files of earlier steps on the same disk for seconds."""
+    name = "2,000 SQLite commits"
+    yield name, statistics.median(step(project, name, f"round{number}") for number in range(3))
 
 
 def large_file(project: Project) -> Results:
@@ -188,8 +194,8 @@ def nginx(project: Project) -> Results:
 
 # Replicas need the private network, so they come last. Without the kernel's WireGuard, it would limit the other rows.
 WORK = [
-    Work(files, SERVICE, 5), Work(gitea, FORGE, 25), Work(upload, BLOG, 25), Work(mariadb, DATABASE, 5), Work(page, BLOG | SERVICE, 0),
-    Work(page, BLOG | SERVICE, 5), Work(large_file, SERVICE, 80), Work(nginx, STATIC, 0), Work(nearby, SERVICE, 0),
+    Work(files, SERVICE, 5), Work(commits, SERVICE, 5), Work(gitea, FORGE, 25), Work(upload, BLOG, 25), Work(mariadb, DATABASE, 5),
+    Work(page, BLOG | SERVICE, 0), Work(page, BLOG | SERVICE, 5), Work(large_file, SERVICE, 80), Work(nginx, STATIC, 0), Work(nearby, SERVICE, 0),
     Work(queries, SERVICE | REPLICATED, 0), Work(queries, SERVICE | REPLICATED, 5),
 ]
 
