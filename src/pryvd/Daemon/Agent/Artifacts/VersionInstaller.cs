@@ -74,6 +74,16 @@ internal sealed class VersionInstaller(
         }
     }
 
+    /// <summary>Installs the versions of an instance that has not started here yet. Those with prepare steps are left to its start.</summary>
+    /// <exception cref="ArtifactException">A version could not be installed.</exception>
+    public async Task InstallAheadAsync(Assignment instance, CancellationToken cancel)
+    {
+        foreach (var part in PartAssignments.For(instance).Where(part => part.Spec.Prepare.Count == 0))
+        {
+            await InstallAsync(VersionKey.For(part), part.Spec, Configuration.None, _ => { }, cancel);
+        }
+    }
+
     /// <summary>Deletes versions that are no longer needed.</summary>
     /// <param name="retentionOf">
     /// Given a component name and a version's content hash, returns how long to keep that version.

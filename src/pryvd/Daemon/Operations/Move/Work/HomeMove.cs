@@ -165,22 +165,13 @@ internal sealed class HomeMove(AgentContext context)
     /// <summary>Fetches the instance's artifacts before the instance stops.</summary>
     private async Task PrepareAsync(Assignment instance, CancellationToken cancel)
     {
-        foreach (var partAssignment in PartAssignments.For(instance).Where(part => part.Spec.Prepare.Count == 0))
+        try
         {
-            try
-            {
-                await context.Versions.InstallAsync(
-                    VersionKey.For(partAssignment),
-                    partAssignment.Spec,
-                    Configuration.None,
-                    _ => { },
-                    cancel
-                );
-            }
-            catch (ArtifactException failure)
-            {
-                throw new WorkException($"cannot fetch the project's program or image on this node: {failure.Message}");
-            }
+            await context.Versions.InstallAheadAsync(instance, cancel);
+        }
+        catch (ArtifactException failure)
+        {
+            throw new WorkException($"cannot fetch the project's program or image on this node: {failure.Message}");
         }
     }
 }

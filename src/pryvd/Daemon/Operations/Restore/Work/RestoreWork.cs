@@ -29,6 +29,30 @@ internal sealed class RestoreWork(AgentContext context, BackupProcessRunner back
     {
         var task = TaskOf(request);
         var assignment = backupRunner.RequireLocalAssignment($"{task.Instance}");
+
+        // A new clone gets its images and files while its data arrives. If that fails, its start tries again and reports why.
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+        var installing =
+            request.Job.Kind == CloneJob.Kind.Name
+                ? context.Versions.InstallAheadAsync(assignment, stop.Token)
+                : Task.CompletedTask;
+        try
+        {
+            return await FetchAsync(request, task, assignment, cancel);
+        }
+        catch
+        {
+            await stop.CancelAsync();
+            throw;
+        }
+        finally
+        {
+            await installing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    private async Task<string> FetchAsync(WorkRequest request, RestoreTask task, Assignment assignment, CancellationToken cancel)
+    {
         if (MountedHome.FindError(context.Self.Paths.Home(assignment.Instance)) is { } mounted)
         {
             throw new WorkException(mounted);
