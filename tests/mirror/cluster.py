@@ -191,6 +191,18 @@ def power_cut_damages_containers(notes: Notes) -> None:
     assert lowers
     for file in [*lowers, *(lower.with_name("link") for lower in lowers)]:
         file.write_text("")
+    return_to_damaged_machine(notes)
+
+
+def power_cut_loses_containers(notes: Notes) -> None:
+    """podman's database still has the containers, but its storage does not."""
+    notes.home.cut_power()
+    [index] = notes.home.folder.glob("engine/overlay-containers/containers.json")
+    index.write_text("[]")
+    return_to_damaged_machine(notes)
+
+
+def return_to_damaged_machine(notes: Notes) -> None:
     notes.wait_for_writes()
     damaged = notes.home
     damaged.power_on()
@@ -845,7 +857,8 @@ def purge(notes: Notes) -> None:
         until("nothing is left", lambda: "notes" not in machine.shell(f"ls {machine.data}/pryvd/homes {machine.data}/pryvd/mirrors || true"))
 
 
-FAULTS = [machine_dies, power_cut_damages_containers, standby_dies, all_machines_die, daemon_hangs, all_daemons_hang, sender_crashes, sender_hangs, receiver_crashes, receiver_hangs]
+FAULTS = [machine_dies, power_cut_damages_containers, power_cut_loses_containers, standby_dies, all_machines_die, daemon_hangs, all_daemons_hang,
+          sender_crashes, sender_hangs, receiver_crashes, receiver_hangs]
 FAULTS += [random_reboots, standby_disk_is_reset_while_both_are_off, standby_disk_is_reset_while_all_are_off, loss_is_refused,
            standby_that_has_missed_nothing_takes_over, distant_standby, mirror_is_unmounted, lease_is_lifted]
 FAULTS += [failover_is_reported, machine_reboots, all_machines_reboot, standby_returns_with_old_disk, home_returns_with_old_disk, failover_in_namespace]

@@ -218,7 +218,7 @@ internal sealed partial class Runs
 
         if (run.Record.BootId != ProcessTable.BootId || run.Record.Run.Pid == 0)
         {
-            supervisor.Discard();
+            supervisor.Discard(mayRun: run.Record.BootId == ProcessTable.BootId);
             return;
         }
 

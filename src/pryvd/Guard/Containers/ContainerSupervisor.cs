@@ -69,10 +69,11 @@ internal sealed class ContainerSupervisor(
     public void Adopt(int pid) => StartThread(() => Watch(pid));
 
     /// <summary>Removes a container left over from before a reboot or a restart of the guard process.</summary>
-    public void Discard() =>
+    /// <param name="mayRun">False after a reboot. A container that the engine refuses to remove then holds up no other.</param>
+    public void Discard(bool mayRun) =>
         StartThread(() =>
         {
-            RemoveWithRetries();
+            RemoveWithRetries(maxRefusals: mayRun ? int.MaxValue : MaxRemoveAttempts);
             inbox.Invoke(() => runs.ContainerEnded(run, null));
         });
 
@@ -83,7 +84,7 @@ internal sealed class ContainerSupervisor(
         StartThread(() =>
         {
             earlier?.Join();
-            var error = TryRemove();
+            var error = TryRemove()?.Message;
             inbox.Invoke(() => runs.KeptRemovalEnded(run, error));
         });
     }
@@ -322,11 +323,12 @@ internal sealed class ContainerSupervisor(
         }
     }
 
-    private void RemoveWithRetries()
+    private void RemoveWithRetries(int maxRefusals = int.MaxValue)
     {
-        while (TryRemove() is { } failure)
+        for (var refusals = 0; refusals < maxRefusals && TryRemove() is { } failure; )
         {
-            ReportError(failure);
+            refusals += failure is EngineException and not EngineMissingException ? 1 : 0;
+            ReportError(failure.Message);
             Sleep(MaxBackoffMs);
         }
     }
@@ -335,7 +337,7 @@ internal sealed class ContainerSupervisor(
     /// Removes the container. Returns null on success, otherwise the error. A leftover container is removed before the next start
     /// of the instance.
     /// </summary>
-    private string? TryRemove()
+    private GuardException? TryRemove()
     {
         try
         {
@@ -344,7 +346,7 @@ internal sealed class ContainerSupervisor(
         }
         catch (GuardException failure)
         {
-            return failure.Message;
+            return failure;
         }
     }
 

@@ -3,15 +3,18 @@ using System.Text.Json;
 namespace Pryvd.Guard.Containers;
 
 /// <summary>
-/// podman does not flush the files of a new container, so a power cut can leave them empty. Until that container is removed, podman
-/// can describe neither it nor any network, and so no instance starts.
+/// podman does not flush the files of a new container, so a power cut can leave them empty, or lose its entry in the storage. Until
+/// that container is removed, podman can describe neither it nor any network, and so no instance starts.
 /// </summary>
 internal static class DamagedContainers
 {
+    /// <summary>The words that precede the quoted id. podman has no error codes.</summary>
+    private static readonly string[] _errors = ["getting graph driver info ", "getting container from store "];
+
     /// <summary>Returns the id of the damaged container that an error names, or null.</summary>
     public static string? FindId(EngineException failure) =>
         failure.Message.Split('"') is [var before, var id, ..]
-        && before.EndsWith("getting graph driver info ", StringComparison.Ordinal)
+        && _errors.Any(error => before.EndsWith(error, StringComparison.Ordinal))
             ? id
             : null;
 
