@@ -1,6 +1,5 @@
 using Microsoft.Extensions.Logging;
 using Pryvd.Agent.Artifacts;
-using Pryvd.Agent.Core;
 using Pryvd.Agent.Data;
 using Pryvd.Agent.Runner;
 using Pryvd.Agent.Storage;
