@@ -99,10 +99,10 @@ def step(project: Project, name: str, folder: str = "files") -> float:
 def files(project: Project) -> Results:
     for name in ("creating 5,000 files of 4 kB", "unpacking an archive of 2,000 files"):
         yield name, step(project, name)
+    yield "2,000 SQLite commits right after that", step(project, "2,000 SQLite commits")
 
 
 def commits(project: Project) -> Results:
-    """In a project of its own, because the standby applies the files of earlier steps on the same disk for seconds."""
     name = "2,000 SQLite commits"
     yield name, statistics.median(step(project, name, f"round{number}") for number in range(3))
 
