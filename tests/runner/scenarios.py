@@ -63,7 +63,7 @@ SCENARIOS = [
     Scenario("protection-contents", "tests/protection/contents.py", "tests/protection/contents.py"),
     Scenario("protection-Speed", PROTECTION, checks_time_limits=True),
     Scenario("scaling", "tests/protection/scaling.py"),
-    Scenario("mirror-cluster", MIRROR, f"{MIRROR} standby_dies roles_are_swapped sender_crashes backup all_machines_reboot standby_is_the_default"),
+    Scenario("mirror-cluster", MIRROR, f"{MIRROR} standby_dies roles_are_swapped sender_crashes backup all_machines_reboot standby_is_the_default power_cut_loses_containers"),
     Scenario("mirror-balance", "tests/mirror/balance.py", "PROJECTS=6 SPREAD_AFTER=10s tests/mirror/balance.py"),
     Scenario("confirmations", "ROUNDS=300 tests/mirror/confirmations.py", "tests/mirror/confirmations.py power home_returns_first standby_is_lost_too home_crashes_out_of_sync"),
     Scenario("confirmations-docker", f"{ON_DOCKER} ROUNDS=24 tests/mirror/confirmations.py"),

@@ -38,7 +38,7 @@ internal sealed class RestoreWork(AgentContext context, BackupProcessRunner back
                 : Task.CompletedTask;
         try
         {
-            return await FetchAsync(request, task, assignment, cancel);
+            return await FetchDataAsync(request, task, assignment, cancel);
         }
         catch
         {
@@ -51,7 +51,12 @@ internal sealed class RestoreWork(AgentContext context, BackupProcessRunner back
         }
     }
 
-    private async Task<string> FetchAsync(WorkRequest request, RestoreTask task, Assignment assignment, CancellationToken cancel)
+    private async Task<string> FetchDataAsync(
+        WorkRequest request,
+        RestoreTask task,
+        Assignment assignment,
+        CancellationToken cancel
+    )
     {
         if (MountedHome.FindError(context.Self.Paths.Home(assignment.Instance)) is { } mounted)
         {
