@@ -106,8 +106,13 @@ public static class SpecFiles
 
     private static readonly Dictionary<string, string> NoTemplates = [];
 
-    private static void Read(SpecFile file, List<ComponentSpec> specs, List<SpecFault> faults)
+    private static IReadOnlyList<YamlNode> DocumentsOf(SpecFile file, List<SpecFault> faults)
     {
+        if (file.Document is not null)
+        {
+            return [file.Document];
+        }
+
         string? other = null;
         if (UnitSyntax.IsUnit(file.Yaml))
         {
@@ -128,7 +133,7 @@ public static class SpecFiles
                     $"this is {other}; 'pryvd component import {file.Name}' converts it to component files"
                 )
             );
-            return;
+            return [];
         }
 
         var (documents, syntaxFault) = YamlTreeReader.Read(file.Name, file.Yaml);
@@ -137,7 +142,12 @@ public static class SpecFiles
             faults.Add(syntaxFault);
         }
 
-        foreach (var document in documents)
+        return documents;
+    }
+
+    private static void Read(SpecFile file, List<ComponentSpec> specs, List<SpecFault> faults)
+    {
+        foreach (var document in DocumentsOf(file, faults))
         {
             if (Read(file, document, faults) is not { } spec)
             {
@@ -355,11 +365,8 @@ public static class SpecFiles
         return isProvided;
     }
 
-    private static SpecFault Fault(SpecFile file, SourcePosition at, string message)
-    {
-        var origin = file.Origins.ElementAtOrDefault(at.Line - 1) is { Line: > 0 } known ? known : at;
-        return new SpecFault(origin.File ?? file.Name, origin.Line, origin.Column, message);
-    }
+    private static SpecFault Fault(SpecFile file, SourcePosition at, string message) =>
+        new(at.File ?? file.Name, at.Line, at.Column, message);
 }
 
 /// <summary>A component file as the client sent it.</summary>
@@ -370,8 +377,8 @@ public sealed record SpecFile(string Name, string Yaml, IReadOnlyDictionary<stri
     /// <summary>Whether a container without checks gets the HEALTHCHECK of its image, as under compose.</summary>
     public bool InheritsImageChecks { get; init; }
 
-    /// <inheritdoc cref="SpecYaml.Origins"/>
-    public IReadOnlyList<SourcePosition> Origins { get; init; } = [];
+    /// <summary>The component of an imported project, which is read instead of <see cref="Yaml"/>.</summary>
+    internal YamlMap? Document { get; init; }
 
     /// <summary>The text of each template, by path.</summary>
     public IReadOnlyDictionary<string, string> Templates { get; init; } = new Dictionary<string, string>();

@@ -11,19 +11,13 @@ internal sealed class SpecYaml
     private const int MaxLineLength = 120;
 
     private readonly StringBuilder _text = new();
-    private readonly List<SourcePosition> _origins = [];
 
-    public SpecYaml(YamlMap document) => Write(document, "", "");
-
-    public string Text => _text.ToString();
-
-    /// <summary>For each line of <see cref="Text"/>, the position that its value has in the document.</summary>
-    public IReadOnlyList<SourcePosition> Origins => _origins;
+    private SpecYaml(YamlMap document) => Write(document, "", "");
 
     /// <summary>Applying the result yields the same spec.</summary>
     public static string Format(ComponentSpec spec) => Format(SpecYamlWriter.ToYaml(spec));
 
-    public static string Format(YamlMap document) => new SpecYaml(document).Text;
+    public static string Format(YamlMap document) => new SpecYaml(document)._text.ToString();
 
     /// <summary>Formats a value in YAML flow style: <c>{http: /health, every: 5s}</c>.</summary>
     public static string FormatInline(YamlNode? value) =>
@@ -48,7 +42,7 @@ internal sealed class SpecYaml
         {
             foreach (var (_, comment) in map.Comments.Where(item => item.Before == i))
             {
-                Line($"{indent}# {InOneLine(comment)}", map.At);
+                Line($"{indent}# {InOneLine(comment)}");
             }
 
             if (i < map.Entries.Count)
@@ -65,38 +59,38 @@ internal sealed class SpecYaml
         switch (value)
         {
             case YamlText text when !text.IsPlain || text.Value.Contains('\n', StringComparison.Ordinal):
-                Scalar(indent + name, text.Value, inner, key.At, key.Comment);
+                Scalar(indent + name, text.Value, inner, key.Comment);
                 break;
             case YamlList list when list.Items.All(item => item is YamlText):
                 var items = list.Items.Cast<YamlText>().ToList();
                 var flow = $"{name} [{string.Join(", ", items.Select(item => YamlQuoting.Format(item.Value)))}]";
                 var isShort = flow.Length <= MaxLineLength && !items.Exists(item => IsBlock(item.Value));
-                Line(indent + (isShort ? flow : name), key.At, key.Comment);
+                Line(indent + (isShort ? flow : name), key.Comment);
                 foreach (var item in isShort ? [] : items)
                 {
-                    Scalar($"{inner}-", item.Value, $"{inner}  ", item.At, "");
+                    Scalar($"{inner}-", item.Value, $"{inner}  ", "");
                 }
 
                 break;
             case YamlList list when list.Items.All(item => item is YamlMap { IsFlow: false, Entries.Count: > 0 }):
-                Line(indent + name, key.At, key.Comment);
+                Line(indent + name, key.Comment);
                 list.Items.Cast<YamlMap>().ToList().ForEach(item => Write(item, $"{inner}  ", $"{inner}- "));
                 break;
             case YamlMap map when !map.IsFlow || $"{name} {FormatInline(map)}".Length > MaxLineLength:
-                Line(indent + (map.Entries.Count > 0 ? name : $"{name} {{}}"), key.At, key.Comment);
+                Line(indent + (map.Entries.Count > 0 ? name : $"{name} {{}}"), key.Comment);
                 Write(map, inner, inner);
                 break;
             default:
-                Line($"{indent}{name} {FormatInline(value)}", key.At, key.Comment);
+                Line($"{indent}{name} {FormatInline(value)}", key.Comment);
                 break;
         }
     }
 
-    private void Scalar(string start, string value, string inner, SourcePosition at, string comment)
+    private void Scalar(string start, string value, string inner, string comment)
     {
         if (!IsBlock(value))
         {
-            Line($"{start} {YamlQuoting.Format(value)}", at, comment);
+            Line($"{start} {YamlQuoting.Format(value)}", comment);
             return;
         }
 
@@ -106,10 +100,10 @@ internal sealed class SpecYaml
             [.., '\n'] => "",
             _ => "-",
         };
-        Line($"{start} |{ending}", at, comment);
+        Line($"{start} |{ending}", comment);
         foreach (var line in (ending == "-" ? value : value[..^1]).Split('\n'))
         {
-            Line(line.Length == 0 ? "" : inner + line, at);
+            Line(line.Length == 0 ? "" : inner + line);
         }
     }
 
@@ -124,9 +118,6 @@ internal sealed class SpecYaml
 
     private static string InOneLine(string comment) => string.Concat(comment.Select(c => IsBreak(c) ? ' ' : c));
 
-    private void Line(string content, SourcePosition at, string comment = "")
-    {
+    private void Line(string content, string comment = "") =>
         _text.Append(content).Append(comment.Length > 0 ? $"  # {InOneLine(comment)}" : "").Append('\n');
-        _origins.Add(at);
-    }
 }

@@ -1,3 +1,4 @@
+using Grpc.Core;
 using Pryv.V1;
 using Pryvd.Operations;
 using Pryvd.Specs;
@@ -51,6 +52,36 @@ public sealed class ErrorPositionTests
         var fault = Assert.Single(FaultsInCluster(project));
 
         Assert.Equal(("compose.override.yaml", 4), (fault.File, fault.Line));
+    }
+
+    [Fact]
+    public void A_request_whose_text_is_another_component_than_its_document_is_refused()
+    {
+        var file = ComponentFileCodec.Encode("compose.yaml", Import(Shop).Document, namesHome: false);
+        file.Yaml += "count: 2\n";
+
+        var refusal = Assert.Throws<RpcException>(() => ComponentFileCodec.Decode(file));
+
+        Assert.Contains("'yaml' differs", refusal.Status.Detail, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("""{ "text": "x" }""", "must be a map")]
+    [InlineData("""{ "map": { "entries": [{ "key": { "text": "a" } }] } }""", "each value")]
+    [InlineData("""{ "map": { "entries": [{ "key": { "text": "a" }, "value": { "keyword": "{b: c}" } }] } }""", "each value")]
+    [InlineData("""{ "map": { "entries": [{ "key": { "list": {} }, "value": { "text": "" } }] } }""", "each key")]
+    [InlineData(
+        """{ "map": { "entries": [{ "key": { "text": "a" }, "value": { "text": "" } }, { "key": { "text": "a" } }] } }""",
+        "duplicate"
+    )]
+    public void A_malformed_document_is_refused(string json, string reason)
+    {
+        var file = new ComponentFile { Document = DocumentValue.Parser.ParseJson(json) };
+
+        var refusal = Assert.Throws<RpcException>(() => ComponentFileCodec.Decode(file));
+
+        Assert.Equal(StatusCode.InvalidArgument, refusal.StatusCode);
+        Assert.Contains(reason, refusal.Status.Detail, StringComparison.Ordinal);
     }
 
     private static ImportedProject Import(string yaml, string overrides = "")

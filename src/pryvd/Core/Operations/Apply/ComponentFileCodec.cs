@@ -1,7 +1,9 @@
 using Pryv.V1;
 using Pryvd.Model;
 using Pryvd.Model.Schema;
+using Pryvd.Rpc;
 using Pryvd.Specs;
+using Pryvd.Specs.Yaml;
 
 namespace Pryvd.Operations;
 
@@ -14,26 +16,19 @@ internal static class ComponentFileCodec
     /// <param name="main">The name of the main compose file.</param>
     public static ComponentFile Encode(string main, YamlMap document, bool namesHome)
     {
-        var yaml = new SpecYaml(document);
+        var encoded = DocumentCodec.Encode(document);
         return new ComponentFile
         {
             Name = $"{main} as a component",
             ComposeFile = main,
-            Yaml = yaml.Text,
+            Document = encoded,
+            Yaml = SpecYaml.Format(new DocumentCodec(main).Decode(encoded)),
             FromCompose = true,
             NamesHome = namesHome,
-            Origins =
-            {
-                yaml.Origins.Select(at => new LineOrigin
-                {
-                    File = at.File ?? "",
-                    Line = at.Line,
-                    Column = at.Column,
-                }),
-            },
         };
     }
 
+    /// <exception cref="Grpc.Core.RpcException">The file has a document that is malformed or too large.</exception>
     public static SpecFile Decode(ComponentFile file) =>
         new(
             Clip.To(file.Name, MaxNameLength),
@@ -52,12 +47,23 @@ internal static class ComponentFileCodec
         {
             Templates = file.Templates,
             InheritsImageChecks = file.FromCompose,
-            Origins =
-            [
-                .. file.Origins.Select(at => new SourcePosition(at.Line, at.Column)
-                {
-                    File = Clip.To(at.File.Length > 0 ? at.File : file.ComposeFile, MaxNameLength),
-                }),
-            ],
+            Document = file.Document is null ? null : DecodeDocument(file),
         };
+
+    /// <summary>A node of 0.10 checks or applies the text, so the caller's rights are checked in vain if the two may differ.</summary>
+    private static YamlMap DecodeDocument(ComponentFile file)
+    {
+        var main = Clip.To(file.ComposeFile, MaxNameLength);
+        if (file.Yaml.Length > YamlTreeReader.MaxCharacters)
+        {
+            throw Errors.Invalid(
+                $"{main}: its component has {file.Yaml.Length} characters, but the limit is {YamlTreeReader.MaxCharacters}. Split the project."
+            );
+        }
+
+        var document = new DocumentCodec(main).Decode(file.Document);
+        return SpecYaml.Format(document) == file.Yaml
+            ? document
+            : throw Errors.Invalid($"{main}: 'yaml' differs from 'document'. Send only 'yaml'.");
+    }
 }

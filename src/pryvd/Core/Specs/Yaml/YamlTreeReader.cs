@@ -15,7 +15,7 @@ internal sealed class YamlTreeReader
 
     public const int MaxDocuments = 64;
 
-    private const int MaxNodes = 65_536;
+    public const int MaxNodes = 65_536;
 
     private readonly int _maxDepth = 8;
     private readonly YamlAliases? _aliases;
