@@ -69,6 +69,25 @@ public sealed class WorkTextTests
     }
 
     [Theory]
+    [InlineData(
+        JobWork.UserForget,
+        "2\n9 3 backups",
+        """{ "deletedBackups": 2, "remaining": [{ "untilMs": "9", "description": "3 backups" }] }"""
+    )]
+    [InlineData(
+        JobWork.UserRemains,
+        "0 a log\n+a standby",
+        """{ "deleted": ["a standby"], "remaining": [{ "description": "a log" }] }"""
+    )]
+    [InlineData(JobWork.UserRemains, "", "{ }")]
+    public void An_erasure_means_the_same_as_text(string action, string text, string json)
+    {
+        var report = Pryv.Internal.V1.ErasureReport.Parser.ParseJson(json);
+
+        Assert.Equal((report, text), (WorkText.ReadOutput(action, text).Erasure, ErasureText.WritePage(action, report, "")));
+    }
+
+    [Theory]
     [InlineData(FeatureVersions.TypedWork - 1, "cluster")]
     [InlineData(FeatureVersions.TypedWork, "")]
     public void A_job_gives_text_only_while_the_cluster_may_have_older_nodes(uint version, string command)

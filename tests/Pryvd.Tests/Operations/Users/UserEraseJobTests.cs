@@ -31,6 +31,8 @@ public sealed class UserEraseJobTests
     /// <summary>The action that always fails.</summary>
     private string _broken = "";
 
+    private bool _answersInText;
+
     private string[] _backups = [$"{ExpiresMs} 3 backups of core/0"];
     private string[] _copies = ["+the former data of core/1", "0 the standby of core/0"];
     private Func<ClusterState, ClusterState> _view = state => state;
@@ -157,10 +159,13 @@ public sealed class UserEraseJobTests
         Assert.Equal(stillExists, _records.FindUser("core", "ana") is not null);
     }
 
-    /// <summary>The leader cuts each answer of a node at 500 characters.</summary>
-    [Fact]
-    public void Long_answers_of_nodes_arrive_whole()
+    /// <summary>A node of 0.10 answers in text, which the leader cuts at 500 characters.</summary>
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Long_answers_of_nodes_arrive_whole(bool answersInText)
     {
+        _answersInText = answersInText;
         _backups = [.. Enumerable.Range(0, 40).Select(number => $"{ExpiresMs} 3 backups of core/{number}")];
         _copies =
         [
@@ -172,6 +177,21 @@ public sealed class UserEraseJobTests
 
         var remains = Job.Get(UserEraseJob.Remains).Split('\n');
         Assert.All(_backups.Concat(_copies), line => Assert.Single(remains, line));
+        Assert.Single(Job.Get(UserEraseJob.Deleted).Split('\n'), line =>
+            line.EndsWith(" 2 backups of ana", StringComparison.Ordinal)
+        );
+    }
+
+    [Theory]
+    [InlineData("x")]
+    [InlineData("the former data in /var/lib/pryvd/homes/中文中文中文中文中文中文中文中文中文中文中文中文 on n1")]
+    public void A_report_that_is_too_long_reaches_the_leader_and_says_that_it_is_incomplete(string description)
+    {
+        _copies = [.. Enumerable.Repeat($"{ExpiresMs} {description}", 20_000)];
+        Run();
+
+        Assert.All(_results.Values, result => Assert.InRange(result.Output?.CalculateSize() ?? 0, 0, Limits.JobCharacters / 2));
+        Assert.Contains("\n0 further entries", Job.Get(UserEraseJob.Remains), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -251,10 +271,7 @@ public sealed class UserEraseJobTests
                     Apply(command);
                 }
 
-                _results[work.Id] =
-                    work.Action == _broken
-                        ? new WorkResult(work.Id, WorkState.Failed, "it broke")
-                        : new WorkResult(work.Id, WorkState.Done, Clip.To(Answer(work.Action), Job.MaxMessage));
+                _results[work.Id] = work.Action == _broken ? new WorkResult(work.Id, WorkState.Failed, "it broke") : Answer(work);
             }
 
             var input = new StepInput
@@ -273,14 +290,28 @@ public sealed class UserEraseJobTests
         }
     }
 
-    private string Answer(string action) =>
-        action switch
+    private WorkResult Answer(JobWork work)
+    {
+        var done = new WorkResult(work.Id, WorkState.Done, "");
+        if (work.Action is not (JobWork.UserForget or JobWork.UserRemains))
         {
-            JobWork.UserForget =>
-                $"{(Job.Get(ErasePages.Cursor).Length == 0 ? 2 : 0)}\n{ErasePages.Write(_backups, Job.Get(ErasePages.Cursor))}",
-            JobWork.UserRemains => ErasePages.Write(_copies, Job.Get(ErasePages.Cursor)),
-            _ => "",
-        };
+            return done;
+        }
+
+        var report = ErasureText.ReadPage(
+            work.Action,
+            string.Join('\n', work.Action == JobWork.UserForget ? ["2", .. _backups] : _copies)
+        );
+        return _answersInText
+            ? done with
+            {
+                Detail = Clip.To(ErasureText.WritePage(work.Action, report, Job.Get(ErasureText.Cursor)), Job.MaxMessage),
+            }
+            : done with
+            {
+                Output = new WorkOutput { Erasure = UserEraseJob.Shorten(report) },
+            };
+    }
 
     private void Apply(CommandEnvelope envelope)
     {

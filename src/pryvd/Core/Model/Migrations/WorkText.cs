@@ -96,6 +96,7 @@ public static class WorkText
             JobWork.Copy => new() { SwapsRoles = text == SwapWord },
             JobWork.Snapshot => new() { Snapshot = text },
             JobWork.UserCopy => new() { Cursor = text },
+            JobWork.UserForget or JobWork.UserRemains => new() { Erasure = ErasureText.ReadPage(action, text) },
             JobWork.Patch => new() { OutdatedInstances = { words } },
             _ => new(),
         };

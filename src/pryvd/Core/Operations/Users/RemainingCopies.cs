@@ -1,7 +1,7 @@
-using System.Globalization;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Copies;
+using RemainingData = Pryv.Internal.V1.RemainingData;
 
 namespace Pryvd.Operations;
 
@@ -53,7 +53,7 @@ public static class RemainingCopies
 
     /// <summary>Describes one copy that may still contain the deleted user's data.</summary>
     /// <param name="homes">Absolute path of the folder that holds the data folders of all instances on the node.</param>
-    public static string Line(DataCopy copy, string homes, string node, long nowMs)
+    public static RemainingData Describe(DataCopy copy, string homes, string node, long nowMs)
     {
         var (what, hasEnd) = copy switch
         {
@@ -92,8 +92,11 @@ public static class RemainingCopies
         };
         var untilMs = hasEnd && copy.ExpiresMs is { } expiresMs ? Math.Max(expiresMs, nowMs) : 0;
         var folder = copy.Role == CopyRole.PreUpdate ? copy.DataFolder : copy.Folder;
-        return string.Create(CultureInfo.InvariantCulture, $"{untilMs} {what} in {homes}/{folder} on {node}");
+        return Item(untilMs, $"{what} in {homes}/{folder} on {node}");
     }
+
+    /// <param name="untilMs">When the data expires; 0 if that is unknown.</param>
+    public static RemainingData Item(long untilMs, string description) => new() { UntilMs = untilMs, Description = description };
 
     /// <summary>
     /// Drops all but one of each instance's older snapshots from the list. The snapshot that expires last is kept.

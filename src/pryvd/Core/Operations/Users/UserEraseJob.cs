@@ -6,6 +6,7 @@ using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
 using Pryvd.Model.Projects;
 using Pryvd.Model.Users;
+using ErasureReport = Pryv.Internal.V1.ErasureReport;
 
 namespace Pryvd.Operations;
 
@@ -26,12 +27,6 @@ public static class UserEraseJob
     /// </summary>
     public static readonly JobField<string> Remains = JobField.Text("remains");
 
-    /// <summary>
-    /// A node reports its result as one line per item. This prefix marks the items that were deleted; all other items still
-    /// exist.
-    /// </summary>
-    public const char DeletedPrefix = '+';
-
     private const string Name = "user-erase";
     private static readonly JobField<string> UserText = JobField.Text("user");
     private static readonly JobField<IReadOnlyList<InstanceId>> InstanceIds = JobField.InstanceList("in");
@@ -45,7 +40,10 @@ public static class UserEraseJob
     /// </summary>
     private const int MaxListLength = 48 << 10;
 
-    private const string Overflow = "0 further entries that do not fit into this report; 'pryvd data list' shows all copies";
+    /// <summary>The most that an item of a report needs besides its description.</summary>
+    private const int ItemOverheadBytes = 20;
+
+    private const string Overflow = "further entries that do not fit into this report; 'pryvd data list' shows all copies";
 
     /// <summary>A node that is unresponsive for longer than this is skipped.</summary>
     private static readonly TimeSpan UnresponsiveTimeout = TimeSpan.FromSeconds(15);
@@ -93,6 +91,23 @@ public static class UserEraseJob
     /// Returns the identifier of the user whose data the job erases. The job's lock and the user's backups both use this name.
     /// </summary>
     public static string SubjectOf(Job job) => job.Subjects[0];
+
+    /// <summary>Returns as much of a node's report as the job can record. The leader ignores an output that is much larger.</summary>
+    public static ErasureReport Shorten(ErasureReport report)
+    {
+        var (bytes, shortened) = (0, new ErasureReport { DeletedBackups = report.DeletedBackups });
+        shortened.Remaining.Add(report.Remaining.TakeWhile(item => Fits(item.Description)));
+        shortened.Deleted.Add(report.Deleted.TakeWhile(Fits));
+        if (shortened.Remaining.Count < report.Remaining.Count)
+        {
+            shortened.Remaining.Add(RemainingCopies.Item(0, Overflow));
+        }
+
+        return shortened;
+
+        bool Fits(string description) =>
+            (bytes += System.Text.Encoding.UTF8.GetByteCount(description) + ItemOverheadBytes) <= MaxListLength;
+    }
 
     private static StepResult Delete(Job job, StepInput input)
     {
@@ -200,11 +215,11 @@ public static class UserEraseJob
         );
         return result.Outcome switch
         {
-            StepOutcome.Done => TakeBackups(result.Job!, input.ResultOf(job.Work!)!.Detail, input.NowMs),
+            StepOutcome.Done => TakeBackups(result.Job!, input.OutputOf(job.Work!).Erasure, input.NowMs),
             StepOutcome.Halt => StepResult.Done(job.Message) with
             {
                 Job = AddRemaining(
-                        (job with { Work = null }).With(ErasePages.Cursor, ""),
+                        (job with { Work = null }).With(ErasureText.Cursor, ""),
                         0,
                         $"backups of {job.Get(UserText)}, if there are any"
                     )
@@ -233,10 +248,10 @@ public static class UserEraseJob
         {
             // The set of nodes has changed, so the pending task is no longer for the node that is next. Discard the task and
             // start this node's cleanup again.
-            return StepResult.Wait(job.Message) with { Job = (job with { Work = null }).With(ErasePages.Cursor, "") };
+            return StepResult.Wait(job.Message) with { Job = (job with { Work = null }).With(ErasureText.Cursor, "") };
         }
 
-        var next = (job with { Work = null }).With(CleanedNodes, [.. cleanedNodes, node.Id.Value]).With(ErasePages.Cursor, "");
+        var next = (job with { Work = null }).With(CleanedNodes, [.. cleanedNodes, node.Id.Value]).With(ErasureText.Cursor, "");
         if (!input.IsResponsive(node.Id))
         {
             return input.Waited < UnresponsiveTimeout
@@ -261,9 +276,9 @@ public static class UserEraseJob
         );
         if (result.Outcome == StepOutcome.Done)
         {
-            var (lines, cursor) = ErasePages.Read(input.ResultOf(job.Work!)!.Detail);
-            var nextIndex = cursor.Length == 0 ? next : result.Job!.With(ErasePages.Cursor, cursor);
-            return StepResult.Wait(job.Message) with { Job = RecordCleanupResult(nextIndex, lines, input.NowMs) };
+            var report = input.OutputOf(job.Work!).Erasure;
+            var recorded = Record(report.ContinuesAfter.Length == 0 ? next : result.Job!, report, input.NowMs);
+            return StepResult.Wait(job.Message) with { Job = recorded };
         }
 
         return result.Outcome == StepOutcome.Halt
@@ -340,43 +355,36 @@ public static class UserEraseJob
             );
     }
 
-    /// <summary>Records the result of deleting the user's backups.</summary>
-    /// <param name="answer">The number of deleted backups, followed by one page of the remaining backups.</param>
-    private static StepResult TakeBackups(Job job, string answer, long nowMs)
-    {
-        var (lines, cursor) = ErasePages.Read(answer);
-        if (lines is [not "0" and var count, ..])
+    private static StepResult TakeBackups(Job job, ErasureReport report, long nowMs) =>
+        (report.ContinuesAfter.Length == 0 ? StepResult.Done() : StepResult.Wait(job.Message)) with
         {
-            job = Add(job, Deleted, nowMs, $"{count} {(count == "1" ? "backup" : "backups")} of {job.Get(UserText)}");
+            Job = Record(job, report, nowMs),
+        };
+
+    private static Job Record(Job job, ErasureReport report, long nowMs)
+    {
+        if (report.DeletedBackups is > 0 and var count)
+        {
+            job = Add(job, Deleted, nowMs, $"{count} {(count == 1 ? "backup" : "backups")} of {job.Get(UserText)}");
         }
 
-        job = RecordCleanupResult(job, lines.Skip(1), nowMs).With(ErasePages.Cursor, cursor);
-        return (cursor.Length == 0 ? StepResult.Done() : StepResult.Wait(job.Message)) with { Job = job };
-    }
-
-    private static Job RecordCleanupResult(Job job, IEnumerable<string> lines, long nowMs)
-    {
-        foreach (var line in lines)
-        {
-            job = line[0] == DeletedPrefix ? Add(job, Deleted, nowMs, line[1..]) : Append(job, Remains, line);
-        }
-
-        return job;
+        job = report.Deleted.Aggregate(job, (known, description) => Add(known, Deleted, nowMs, description));
+        job = report.Remaining.Aggregate(job, (known, item) => AddRemaining(known, item.UntilMs, item.Description));
+        return job.With(ErasureText.Cursor, report.ContinuesAfter);
     }
 
     private static Job AddRemaining(Job job, long untilMs, string what) => Add(job, Remains, untilMs, what);
 
-    private static Job Add(Job job, JobField<string> list, long ms, string what) =>
-        Append(job, list, string.Create(CultureInfo.InvariantCulture, $"{ms} {what.ReplaceLineEndings(" ")}"));
-
-    private static Job Append(Job job, JobField<string> list, string line)
+    private static Job Add(Job job, JobField<string> list, long ms, string what)
     {
-        if (job.Get(list).EndsWith(Overflow, StringComparison.Ordinal))
+        var lines = job.Get(list);
+        if (lines.EndsWith(Overflow, StringComparison.Ordinal))
         {
             return job;
         }
 
-        return job.With(list, $"{job.Get(list)}\n{(job.Get(list).Length > MaxListLength ? Overflow : line)}".Trim('\n'));
+        (ms, what) = lines.Length > MaxListLength ? (0, Overflow) : (ms, what.ReplaceLineEndings(" "));
+        return job.With(list, string.Create(CultureInfo.InvariantCulture, $"{lines}\n{ms} {what}").Trim('\n'));
     }
 
     private static Job? OtherJobOn(ClusterState state, string subject, long except) =>

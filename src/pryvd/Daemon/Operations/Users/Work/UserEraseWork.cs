@@ -1,4 +1,3 @@
-using System.Globalization;
 using Pryvd.Agent.Data;
 using Pryvd.Agent.Runner;
 using Pryvd.Backup;
@@ -6,6 +5,8 @@ using Pryvd.Hosting;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Jobs;
+using ErasureReport = Pryv.Internal.V1.ErasureReport;
+using RemainingData = Pryv.Internal.V1.RemainingData;
 
 namespace Pryvd.Operations.Work;
 
@@ -15,15 +16,12 @@ namespace Pryvd.Operations.Work;
 /// </summary>
 internal sealed class UserEraseWork(AgentContext context, BackupProcessRunner backupRunner)
 {
-    /// <summary>Prefix of the result lines that describe a deleted item.</summary>
-    private const char DeletedPrefix = UserEraseJob.DeletedPrefix;
-
     /// <summary>How long to wait for a standby to be refreshed. The refresh continues after the timeout.</summary>
     private static readonly TimeSpan StandbyTimeout = TimeSpan.FromMinutes(2);
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>The last complete answer, cached so that further pages need not repeat the deletion and the scan.</summary>
+    /// <summary>The last answer that was sent as text, cached so that further pages need not repeat the deletion and the scan.</summary>
     private Answer? _latest;
 
     public IEnumerable<WorkKind> Kinds =>
@@ -31,13 +29,12 @@ internal sealed class UserEraseWork(AgentContext context, BackupProcessRunner ba
 
     private ClusterState State => context.Session.Store.Read().State;
 
-    /// <summary>Deletes the user's backups.</summary>
-    /// <returns>The number of deleted backups, followed by one page of the list of remaining backups.</returns>
+    /// <summary>Deletes the user's backups, and lists the other backups that have the user's data.</summary>
     private async Task<string> ForgetAsync(WorkRequest request, CancellationToken cancel)
     {
         if (NextPage(request) is { } page)
         {
-            return $"0\n{page}";
+            return page;
         }
 
         var state = State;
@@ -65,16 +62,12 @@ internal sealed class UserEraseWork(AgentContext context, BackupProcessRunner ba
                 .WithPurges(state.Running),
         };
         var answer = await backupRunner.RunAsync(request, _ => Task.FromResult<PreparedBackup>(new("/", backupRequest)), cancel);
-        var lines = answer.Split(UserBackupEraser.Separator);
-        return $"{lines[0]}\n{Remember(request, lines[1..])}";
+        return Report(request, ErasureText.ReadPage(JobWork.UserForget, answer.Replace(UserBackupEraser.Separator, '\n')));
     }
 
     /// <summary>
     /// Deletes the user's temporary files, syncs the standby copies on this node, and lists the data that remains.
     /// </summary>
-    /// <returns>
-    /// One item per line. A deleted item starts with a plus sign, and a remaining item starts with its expiry time.
-    /// </returns>
     private async Task<string> CleanAsync(WorkRequest request, CancellationToken cancel)
     {
         if (NextPage(request) is { } page)
@@ -110,21 +103,23 @@ internal sealed class UserEraseWork(AgentContext context, BackupProcessRunner ba
 
         var nowMs = context.Session.Time.NowMs;
         var remaining = RemainingCopies.Find(CopyCatalog.Create(context.Session).Scan(), instances, renewed, State, nowMs);
-        return Remember(
-            request,
-            [
-                .. renewed.Select(instance => $"{DeletedPrefix}the data in the standby of {instance} on {context.Self.Name}"),
-                .. remaining.Select(copy => RemainingCopies.Line(copy, context.Self.Paths.Homes, context.Self.Name, nowMs)),
-                .. DeleteBackupCaches(instances),
-                .. DescribeLogs(request),
-            ]
-        );
+        var report = new ErasureReport
+        {
+            Deleted = { renewed.Select(instance => $"the data in the standby of {instance} on {context.Self.Name}") },
+            Remaining =
+            {
+                remaining.Select(copy => RemainingCopies.Describe(copy, context.Self.Paths.Homes, context.Self.Name, nowMs)),
+                DeleteBackupCaches(instances),
+                DescribeLogs(request),
+            },
+        };
+        return Report(request, report);
     }
 
     /// <summary>Deletes the copies that frequent backups keep, and lists those that are in use.</summary>
-    private List<string> DeleteBackupCaches(List<InstanceId> instances)
+    private List<RemainingData> DeleteBackupCaches(List<InstanceId> instances)
     {
-        var remaining = new List<string>();
+        var remaining = new List<RemainingData>();
         foreach (
             var assignment in FrequentBackupSchedule.On(State, context.Self.Node).Where(item => instances.Contains(item.Instance))
         )
@@ -133,9 +128,8 @@ internal sealed class UserEraseWork(AgentContext context, BackupProcessRunner ba
             using var cacheLock = cache.TryLock();
             if (cacheLock is null)
             {
-                remaining.Add(
-                    $"0 the copy of {assignment.Instance} that {context.Self.Name} is backing up, until its next backup"
-                );
+                var copy = $"the copy of {assignment.Instance} that {context.Self.Name} is backing up, until its next backup";
+                remaining.Add(RemainingCopies.Item(0, copy));
                 continue;
             }
 
@@ -149,13 +143,15 @@ internal sealed class UserEraseWork(AgentContext context, BackupProcessRunner ba
     /// Lists the logs that may mention the user. The logs are not changed, because one user's entries cannot be removed from
     /// them.
     /// </summary>
-    private IEnumerable<string> DescribeLogs(WorkRequest request)
+    private IEnumerable<RemainingData> DescribeLogs(WorkRequest request)
     {
         var withLogs = InstancesOf(request).Where(name => Directory.Exists($"{context.Self.Paths.Logs}/{name}")).ToList();
         if (withLogs.Count > 0)
         {
-            yield return $"0 the output of {string.Join(", ", withLogs)} on {context.Self.Name}, if it mentions the user, until "
-                + "newer lines replace it";
+            yield return RemainingCopies.Item(
+                0,
+                $"the output of {string.Join(", ", withLogs)} on {context.Self.Name}, if it mentions the user, until newer lines replace it"
+            );
         }
 
         if (Directory.Exists($"{context.Self.Paths.Data}/collected"))
@@ -166,9 +162,9 @@ internal sealed class UserEraseWork(AgentContext context, BackupProcessRunner ba
                     TimeSpan
                         .FromHours(SettingRule.LogsMaxAgeHours.Read(context.Session.Store.Read().State.Vars))
                         .TotalMilliseconds;
-            yield return string.Create(
-                CultureInfo.InvariantCulture,
-                $"{endMs} the output of instances that {context.Self.Name} has collected, if it mentions the user"
+            yield return RemainingCopies.Item(
+                endMs,
+                $"the output of instances that {context.Self.Name} has collected, if it mentions the user"
             );
         }
     }
@@ -205,18 +201,26 @@ internal sealed class UserEraseWork(AgentContext context, BackupProcessRunner ba
     private static List<InstanceId> InstancesOf(WorkRequest request) => [.. request.Work.Arguments.Instances];
 
     private string? NextPage(WorkRequest request) =>
-        request.Job.Get(ErasePages.Cursor) is { Length: > 0 } cursor
+        request.Job.Get(ErasureText.Cursor) is { Length: > 0 } cursor
         && _latest is { } answer
         && answer.Job == request.Job.Id
         && answer.Action == request.Work.Action
-            ? ErasePages.Write(answer.Lines, cursor)
+            ? ErasureText.WritePage(answer.Action, answer.Report, cursor)
             : null;
 
-    private string Remember(WorkRequest request, string[] lines)
+    /// <summary>An answer that has begun as text continues as text, also if the cluster version has risen meanwhile.</summary>
+    private string Report(WorkRequest request, ErasureReport report)
     {
-        _latest = new Answer(request.Job.Id, request.Work.Action, lines);
-        return ErasePages.Write(lines, request.Job.Get(ErasePages.Cursor));
+        var cursor = request.Job.Get(ErasureText.Cursor);
+        if (request.Work.StoredArguments is not null && cursor.Length == 0)
+        {
+            request.Output = new() { Erasure = UserEraseJob.Shorten(report) };
+            return "";
+        }
+
+        _latest = new Answer(request.Job.Id, request.Work.Action, report);
+        return ErasureText.WritePage(request.Work.Action, report, cursor);
     }
 
-    private sealed record Answer(long Job, string Action, string[] Lines);
+    private sealed record Answer(long Job, string Action, ErasureReport Report);
 }
