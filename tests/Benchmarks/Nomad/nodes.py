@@ -157,8 +157,10 @@ class Node:
         return next(int(line.split()[1]) for line in read(f"/proc/{self._init}/net/dev").splitlines() if "eth0:" in line)
 
     def answers(self, port):
+        """A firewall drops the packets to a closed port, so a long wait for the connection would hide when the port opens."""
         try:
-            with socket.create_connection((self.address, port), 0.3) as connection:
+            with socket.create_connection((self.address, port), 0.05) as connection:
+                connection.settimeout(0.3)
                 connection.sendall(b"GET / HTTP/1.0\r\n\r\n")
                 return b" 200" in connection.recv(100)
         except OSError:
