@@ -1,3 +1,4 @@
+using System.Net.Sockets;
 using Pryvd.Agent.Drivers;
 using Pryvd.Guard;
 using Pryvd.Model.Components;
@@ -150,6 +151,49 @@ public sealed class KeptContainerTests(EngineFixture fixture) : IClassFixture<En
 
         await StartAsync(Request(range: "10.92.8.0/24"), "1 1");
         await StartAsync(Request("sidecar", network: "web"), "1 1");
+    }
+
+    /// <summary>Without a reboot, the container may still be running, so its run must not end.</summary>
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task An_engine_that_refuses_to_remove_a_container_holds_up_its_run_only_until_a_reboot(bool isRebooted)
+    {
+        const int manyRefusals = 8;
+        var request = await StartAsync(Request(keep: ""), "1");
+        var (path, refusals) = ($"{_lab.Folder}/refusing", 0);
+        using var engine = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
+        engine.Bind(new UnixDomainSocketEndPoint(path));
+        engine.Listen();
+        _ = RefuseAsync();
+        await _lab.EndDaemonAsync();
+        await _lab.KillGuardAsync();
+        Engine.Run("stop", "--time", "0", _lab.NameOf(request));
+        var (file, record) = RunFile.Open(_lab.GuardFolder.RunFiles().Single());
+        (record!.Run.Engine, record.Run.Pid, record.BootId) = (path, 0, isRebooted ? "earlier" : record.BootId);
+        file.Write(record);
+
+        await _lab.RestartDaemonAsync();
+
+        async Task<bool> HasEndedAsync() => (await _lab.FindAsync(request))!.End is not null;
+        await DriverLab.Until("the guard has tried often", async () =>
+            Volatile.Read(ref refusals) > manyRefusals || await HasEndedAsync()
+        );
+        Assert.Equal(isRebooted, await HasEndedAsync());
+        File.Delete(path);
+        File.CreateSymbolicLink(path, Engine.Socket);
+        Assert.Equal(RunEndCause.Lost, (await _lab.EndOf(request)).Cause);
+
+        async Task RefuseAsync()
+        {
+            while (true)
+            {
+                using var client = await engine.AcceptAsync();
+                await client.ReceiveAsync(new byte[4_096]);
+                await client.SendAsync("HTTP/1.1 500 Error\r\nConnection: close\r\nContent-Length: 2\r\n\r\n{}"u8.ToArray());
+                Interlocked.Increment(ref refusals);
+            }
+        }
     }
 
     private StartRequest Request(string part = "web", string keep = "first", string network = "", string range = "")
