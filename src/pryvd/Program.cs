@@ -36,12 +36,6 @@ if (args is [MirrorProgram.Verb, .. var mirrorArguments])
     return MirrorProgram.Run(mirrorArguments);
 }
 
-// Snapshot processes do not count as users of a folder, because they notice when it is replaced.
-if (args is [FolderUsers.Verb, var folder])
-{
-    return FolderUsers.Check(folder, exceptArgument: SnapshotProcess.Verb, Console.Error);
-}
-
 if (args is [StorageProcess.Verb, .. var storageArguments])
 {
     return StorageProcess.Run(storageArguments, Console.Error);

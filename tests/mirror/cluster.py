@@ -2,7 +2,7 @@
 """Runs a compose project with a mirrored standby on three machines, through faults and operations. Requires root.
 
 Usage: cluster.py [STEP...]     After each step, every acknowledged write must exist, and the standby must be in sync.
-The steps "upgrade" and "upgrade_mirror" must come first. They start on release 0.7 and 0.8, whose program is named by RELEASED.
+The step "upgrade_mirror" must come first. It starts on the previous release, whose program is named by RELEASED.
 """
 
 import contextlib
@@ -67,10 +67,10 @@ echo "$HTTP_X_FORWARDED_FOR" "$bytes" $HTTP_PRYVD_PASSED
 
 
 class Notes:
-    def __init__(self, machines: list[Machine], is_mirrored: bool) -> None:
+    def __init__(self, machines: list[Machine]) -> None:
         self.machines, self.releases, self.writing = machines, itertools.count(), threading.Lock()
         self.acknowledged: dict[str, float] = {}
-        self.is_mirrored, self.image = is_mirrored, "localhost/notes:1"
+        self.image = "localhost/notes:1"
         create_cluster(machines)
         run("sh", "-ec", "mkdir -p image/bin image/www/cgi-bin; cp /bin/busybox image/bin; image/bin/busybox --install image/bin")
         Path("image/www/cgi-bin/write").write_text(WRITE)
@@ -121,7 +121,7 @@ class Notes:
     def settle(self) -> None:
         def protected() -> dict[str, Any] | None:
             instance = self.instance()
-            is_current = bool(instance["standby"].get("inSync")) == self.is_mirrored and int(instance["standby"].get("momentMs", 0)) > since * 1000
+            is_current = bool(instance["standby"].get("inSync")) and int(instance["standby"].get("momentMs", 0)) > since * 1000
             is_idle = all(job["state"] in ("done", "failed", "cancelled") for job in self.any.api("Jobs/ListJobs").get("jobs", []))
             return instance if is_current and is_idle and instance["state"] == "healthy" else None
 
@@ -524,31 +524,6 @@ def replace_daemons(notes: Notes) -> None:
     assert notes.pryvd(*started) == before, "the project was restarted"
 
 
-def upgrade(notes: Notes) -> None:
-    def images(pattern: str) -> str:
-        return "".join(machine.shell(f"ls -d {machine.data}/pryvd/homes/.storage/{pattern} || true") for machine in notes.machines)
-
-    with notes.writing:
-        at, numbers = wait_for_history(notes), set(notes.acknowledged)
-    assert len(images("notes/image").split()) == 2
-    notes.home.shell(f"chattr +i {notes.home.data}/pryvd/homes/.storage/notes")
-    replace_daemons(notes)
-    until("the failed copy is reported", lambda: notes.alerts("snapshot_storage_failed"))
-    notes.home.shell(f"chattr -i {notes.home.data}/pryvd/homes/.storage/notes")
-    until("the data is copied in the background", lambda: images("notes/source.manifest"))
-    notes.pryvd("component", "restart", "notes", "--yes")
-    notes.is_mirrored = True
-    notes.settle()
-    until("the data has left the images", lambda: not images("notes/image"))
-    notes.standby.cut_power()
-    notes.standby.power_on()
-    notes.settle()
-    check_clone(notes, at, numbers)
-    notes.pryvd("var", "set", "pryvd.standby.history_hours=0")
-    until("the images are deleted with their history", lambda: not images("*"))
-    notes.pryvd("var", "set", "pryvd.standby.history_hours=24")
-
-
 def upgrade_mirror(notes: Notes) -> None:
     def outdated(role: str) -> list[int]:
         running = [pid for machine in notes.machines for pid in find(f"mirror-process {role}", machine)]
@@ -865,18 +840,18 @@ FAULTS += [failover_is_reported, machine_reboots, all_machines_reboot, standby_r
 OPERATIONS = [roles_are_swapped, machines_are_awaited, line_is_added_during_a_sync, replace_daemons, history, history_after_failover, history_after_move, backup, backup_job, backup_during_failover, scrub, rollback_with_data]
 OPERATIONS += [new_image_without_standby, standby_is_the_default, drill_keeps_own_files]
 HALF_DEAD = [*map(half_dead_step, half_dead.FAULTS), standby_disk_hangs, forced_failover, busy_machine, network_outage, cut_off_proxy, outdated_proxy]
-STEPS = {step.__name__: step for step in [upgrade, upgrade_mirror, *FAULTS, port_is_closed, standby_is_full, *OPERATIONS, without_fuse, *HALF_DEAD]}
+STEPS = {step.__name__: step for step in [upgrade_mirror, *FAULTS, port_is_closed, standby_is_full, *OPERATIONS, without_fuse, *HALF_DEAD]}
 
 
 def main() -> None:
-    steps, folder = [STEPS[name] for name in sys.argv[1:] or list(STEPS)[2:]], Path(f"/tmp/pryvd-mirror-{time.time_ns() // 1000}")
+    steps, folder = [STEPS[name] for name in sys.argv[1:] or list(STEPS)[1:]], Path(f"/tmp/pryvd-mirror-{time.time_ns() // 1000}")
     enter(folder)
     say(f"logs in {folder}")
     machines = [Machine(number, disk_gb=8) for number in (1, 2, 3)]
-    for machine in machines if {upgrade, upgrade_mirror} & set(steps) else []:
+    for machine in machines if upgrade_mirror in steps else []:
         machine.program = os.environ["RELEASED"]
     try:
-        notes = Notes(machines, is_mirrored=upgrade not in steps)
+        notes = Notes(machines)
         for step in steps:
             say(step.__name__)
             started = time.monotonic()

@@ -251,7 +251,7 @@ public sealed class ContinuousStandbyTests(ITestOutputHelper output) : StandbyDa
         await RecoverUploadAsync(pair.Standby);
     }
 
-    /// <summary>STORAGE_SEEDS sets the number of faults of each kind.</summary>
+    /// <summary>STORAGE_SEEDS sets the number of faults.</summary>
     [LabFact("mkfs.btrfs")]
     [Trait("Length", "Long")]
     public void S8_kills_power_cuts_and_a_full_disk_do_not_damage_the_storage()

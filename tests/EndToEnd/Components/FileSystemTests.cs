@@ -62,116 +62,50 @@ public sealed class FileSystemTests(ITestOutputHelper output) : ClusterTest(outp
 
     [LabFact("mkfs.btrfs")]
     [Trait("requirement", "S8")]
-    public async Task S8_a_plain_home_on_Btrfs_becomes_a_subvolume_at_a_restart_unless_it_is_in_use()
+    public async Task S8_data_leaves_the_image_of_an_earlier_release_when_the_daemon_starts_and_nothing_uses_it()
     {
-        var disk = Own(new PrivateDisk("btrfs"));
-        var (first, second) = await StartWithStandbyAsync(disk);
-        var home = HomeOn(first);
-        string OnDisk(string script) => Shell.Run(disk.Enter[0], [disk.Enter[1], "sh", "-ec", $"cd {home}/..; {script}"]).Trim();
+        var disk = Own(new PrivateDisk("ext4", megabytes: 6_000));
+        var node = Nodes.Add(habitat: new Habitat { Disk = disk.Shared, CommandPrefix = disk.Enter });
+        await node.StartAsync();
+        await Nodes.InitAsync();
+        await ApplyAsync(node);
+        var (home, files) = (HomeOn(node), $"{node.DataDir}/homes/.storage/db");
 
-        // The home becomes a plain folder, as 0.4 made it. A daemon that dies after the exchange leaves the previous home behind.
-        (await first.Cli("component", "stop", "db", "--yes", "--timeout", "60s")).Ok();
-        OnDisk("mkdir 0/odd; cd 0/odd; echo x >tool; chmod 4755 tool; ln tool same; ln -s tool link");
-        OnDisk("cp -a 0 plain; mv 0 old; mv plain 0; rm -r old; mkdir new; echo earlier >new/data; mv new 0.subvolume");
-
-        // No start cleans up after an instance that is no longer on this node.
-        OnDisk("btrfs subvolume create 7.subvolume");
-        const string describe = "cd 0/odd; stat -c '%A %h %s %y %N' *";
-        var described = OnDisk(describe);
-
-        // Both a shell and a container with a bind mount would go on writing to the previous folder.
-        var elsewhere = Directory.CreateDirectory(first.PathOf("elsewhere")).FullName;
-        await StartWhileUsedAsync("start", $"cd {home}/odd", "/odd");
-        await StartWhileUsedAsync("restart", $"mount --bind {home} {elsewhere} && cd {elsewhere}", "/elsewhere");
-
-        Assert.NotEqual("256", OnDisk("stat -c %i 0"));
-        Assert.Equal("earlier", OnDisk("cat 0.former-1/data"));
-        await RequireStandbysAsync(second);
-
-        // A daemon that dies before the exchange leaves an unfinished copy behind. Each restart tries again, because the node's
-        // own disk usage scan also counts as a user of the home.
-        OnDisk("btrfs subvolume create new; touch new/unfinished; mv new 0.subvolume");
-        var written = Acknowledged(home);
+        // A disk without room for a copy leaves the data in the image, and so does an instance that is running.
+        await RebootAsync(
+            $"mkdir -p {files} plain; fallocate -l 1G {files}/image; mkfs.btrfs -q --nodiscard {files}/image; "
+                + $"mount -o loop {files}/image plain; cp -a db/. plain; umount plain; rm -r plain db/*; fallocate -l 4300M ../ballast"
+        );
         await Until.Holds(
-            "the home is a subvolume",
-            async () =>
-            {
-                await StartAsync("restart");
-                return OnDisk("stat -c %i 0") == "256";
-            },
+            "the image is reported",
+            async () => (await node.CliJson("status")).Out.Contains("\"snapshot_storage_failed\"", StringComparison.Ordinal),
             Timeout
         );
+        Assert.Contains("has no room for a copy", (await node.Cli("status")).Out, StringComparison.Ordinal);
+        File.Delete($"{node.DataDir}/ballast");
+        await node.TerminateAsync();
+        await node.StartAsync();
+        await Until.Holds("the instance keeps the image", () => Task.FromResult(node.Log.Contains("is using it")), Timeout);
+        Assert.True(File.Exists($"{files}/image"));
 
-        Assert.Equal(described, OnDisk(describe));
-        Assert.False(File.Exists($"{home}/unfinished") || Directory.Exists($"{home}.subvolume"));
-        Assert.InRange(Acknowledged($"{home}.former-2"), written, Acknowledged(home) - 1);
-        Assert.True(await RequireStandbysAsync(second) > written);
-        var copies = (await first.CliJson("data", "list")).Ok().Json.GetProperty("copies").EnumerateArray();
-        var previous = copies.Single(copy => $"{copy.GetProperty("folder")}".EndsWith("0.former-2", StringComparison.Ordinal));
-        Assert.Equal("replaced", previous.GetProperty("reason").GetString());
-        await Until.Holds(
-            "the unfinished copy of another instance is deleted",
-            () => Task.FromResult(!Directory.Exists($"{first.DataDir}/homes/db/7.subvolume")),
-            Timeout
-        );
+        await RebootAsync("true");
 
-        async Task StartAsync(string verb)
+        Assert.False(Directory.Exists(files));
+
+        async Task RebootAsync(string script)
         {
-            (await first.Cli("component", verb, "db", "--yes", "--timeout", "60s")).Ok();
-            var before = Acknowledged(home);
-            await Until.Holds("it writes again", () => Task.FromResult(Acknowledged(home) > before), Timeout);
+            await node.TerminateAsync();
+            NodeProcesses.KillAllAndWait(node);
+            var written = Written();
+            OnDisk(script);
+            await node.StartAsync();
+            await Until.Holds("it writes again", () => Task.FromResult(Written() > written), Timeout);
         }
 
-        async Task StartWhileUsedAsync(string verb, string enter, string folder)
-        {
-            string[] command = ["unshare", "--mount", "--propagation", "private", "sh", "-c", $"{enter} && exec sleep 1000"];
-            using var user = Process.Start(disk.Enter[0], [disk.Enter[1], .. command]);
-            try
-            {
-                var cwd = $"/proc/{user.Id}/cwd";
-                await Until.Holds(
-                    "a process is in the home",
-                    () => Task.FromResult(new FileInfo(cwd).LinkTarget?.EndsWith(folder, StringComparison.Ordinal) == true),
-                    Timeout
-                );
-                await StartAsync(verb);
-            }
-            finally
-            {
-                user.Kill();
-                await user.WaitForExitAsync();
-            }
-        }
-    }
+        long Written() => Acknowledged(home);
 
-    [LabFact("mkfs.btrfs")]
-    [Trait("Length", "Long")]
-    [Trait("requirement", "S8")]
-    public async Task S8_a_plain_home_stays_as_it_is_if_the_disk_could_not_hold_a_second_copy()
-    {
-        var disk = Own(new PrivateDisk("btrfs"));
-        var (first, second) = await StartWithStandbyAsync(disk);
-        var home = HomeOn(first);
-        (await first.Cli("component", "stop", "db", "--yes", "--timeout", "60s")).Ok();
-        var makePlain = $"cd {home}/..; cp -a 0 plain; mv 0 old; mv plain 0; rm -r old";
-        Shell.Run(disk.Enter[0], [disk.Enter[1], "sh", "-ec", makePlain]);
-        Shell.Run("fallocate", "-l", $"{FreeBytes(home) / 2}", $"{home}/large");
-        var written = Acknowledged(home);
-
-        // A conversion is postponed while the node's own disk usage scan reads the home.
-        (await first.Cli("component", "start", "db", "--yes", "--timeout", "60s")).Ok();
-        await Until.Holds(
-            "the conversion is refused",
-            async () =>
-            {
-                (await first.Cli("component", "restart", "db", "--yes", "--timeout", "60s")).Ok();
-                return first.Log.Contains("the disk has no space for a second copy of the data");
-            },
-            Timeout
-        );
-
-        Assert.NotEqual("256", Shell.Run("stat", "-c", "%i", home).Trim());
-        await Until.Holds("it writes again", () => Task.FromResult(Acknowledged(home) > written), Timeout);
+        void OnDisk(string script) =>
+            Shell.Run(disk.Enter[0], [disk.Enter[1], "sh", "-ec", $"cd {node.DataDir}/homes; {script}"]);
     }
 
     [LabFact("mkfs.btrfs", "losetup")]
@@ -252,18 +186,6 @@ public sealed class FileSystemTests(ITestOutputHelper output) : ClusterTest(outp
             await Until.Holds("it writes again", () => Task.FromResult(Acknowledged(HomeOn(first)) > before + 100), Timeout);
             Assert.True(await RequireStandbysAsync(second) > before);
         }
-    }
-
-    /// <summary>Starts the database on a node that uses the disk, and waits for its standby on a second node.</summary>
-    private async Task<(Node First, Node Second)> StartWithStandbyAsync(PrivateDisk disk)
-    {
-        var (first, second) = (Nodes.Add(habitat: new Habitat { Disk = disk.Shared, CommandPrefix = disk.Enter }), Nodes.Add());
-        await Task.WhenAll(first.StartAsync(), second.StartAsync());
-        var token = await Nodes.InitAsync();
-        await ApplyAsync(first);
-        (await second.JoinAsync(first, token, TestCluster.JoinTimeout)).Ok();
-        await RequireStandbysAsync(second);
-        return (first, second);
     }
 
     /// <summary>Repeats until no space is left, because the node frees some space when it notices the shortage.</summary>

@@ -7,7 +7,6 @@ import contextlib
 import errno
 import fcntl
 import hashlib
-import itertools
 import os
 import pathlib
 import random
@@ -16,7 +15,6 @@ import struct
 import subprocess
 import sys
 import tempfile
-import threading
 import time
 from collections.abc import Callable, Iterator
 
@@ -60,15 +58,15 @@ class Machine:
         """The loop device of the storage releases the disk a moment after it is unmounted."""
         wait_until("the disk is unmounted", lambda: subprocess.run(["umount", "-R", self.data], capture_output=True, check=False).returncode == 0)
 
-    def command(self, action: str, size: int = 0) -> list[str]:
-        return [sys.argv[1], "storage-work", action, str(self.data), "notes", str(size)]
+    def command(self, action: str) -> list[str]:
+        return [sys.argv[1], "storage-work", action, str(self.data), "notes"]
 
     def create_image(self) -> None:
         """Creates the storage as release 0.7 did."""
         self.files.mkdir(parents=True)
         run("fallocate", "-l", "1G", self.files / "image")
         run("mkfs.btrfs", "--quiet", "--nodiscard", "--metadata", "single", self.files / "image")
-        run(*self.command("Mount"))
+        run(*self.command("Maintain"))
         run("btrfs", "subvolume", "create", self.homes / "0")
 
     def check(self) -> None:
@@ -105,13 +103,15 @@ def interrupt_conversion(seed: int) -> str:
             path = machine.homes / generator.choice(["0/a", "0/b", "0.moved-7/a"]) / str(number)
             path.parent.mkdir(parents=True, exist_ok=True)
             path.write_bytes(generator.randbytes(generator.choice([10, 100_000])))
-        if seed % 3:
-            run(*machine.command("Copy"))
+        if seed % 3 == 1:
+            # The previous release has copied the data while it was in use.
+            (machine.files / "previous").mkdir()
+            run("cp", "-a", machine.homes, machine.files / "previous")
         (machine.homes / "0/b").rename(machine.homes / "0/c")
         run("sync", "-f", machine.homes, machine.data)
         before = content_of(machine.homes)
         step = ["previous/notes/0", "previous/notes/0/c", "former-image"][seed % 3]
-        process = subprocess.Popen(machine.command("Switch"), start_new_session=True, stderr=subprocess.DEVNULL)
+        process = subprocess.Popen(machine.command("Convert"), start_new_session=True, stderr=subprocess.DEVNULL)
         wait_until(f"{step} exists", lambda: (machine.files / step).exists() or process.poll() is not None)
         if has_power_cut := seed % 2 == 0:
             machine.cut_power()
@@ -120,51 +120,11 @@ def interrupt_conversion(seed: int) -> str:
             machine.switch_off()
             machine.boot()
             machine.check()
-        for action in ("Mount", "Switch", "Remove"):
+        for action in ("Maintain", "Convert"):
             run(*machine.command(action))
             assert content_of(machine.homes) == before, f"the data differs after {action}"
         assert not machine.files.exists() and not machine.homes.is_mount(), "the image is still there"
     return f"{'power cut' if has_power_cut else 'kill'} when {step} appeared"
-
-
-def cut_power_during_growth(seed: int) -> str:
-    """A writer flushes files and takes snapshots, as an instance and its syncs do, while the storage grows and shrinks."""
-    generator, acknowledged, stop = random.Random(seed), {}, threading.Event()
-    with machine_with(4000) as machine:
-        run("sync", "-f", machine.homes)
-
-        def write() -> None:
-            with contextlib.suppress(OSError, AssertionError):
-                for number in itertools.takewhile(lambda _: not stop.is_set(), itertools.count()):
-                    content = os.urandom(50_000)
-                    with open(machine.homes / f"0/{number}", "wb", buffering=0) as file:
-                        file.write(content)
-                        os.fsync(file.fileno())
-                    acknowledged[str(number)] = hashlib.sha256(content).hexdigest()
-                    if number % 5 == 0:
-                        run("btrfs", "subvolume", "snapshot", machine.homes / "0", machine.homes / f"snapshot-{number}")
-
-        writer = threading.Thread(target=write)
-        writer.start()
-        image = machine.files / "image"
-        size = image.stat().st_size
-        run(*machine.command("Resize", size + 600 * MEBIBYTE))
-        target = size + (1200 if seed % 3 else 100) * MEBIBYTE
-        process = subprocess.Popen(machine.command("Resize", target), start_new_session=True, stderr=subprocess.DEVNULL)
-        wait_until("the image has its new size", lambda: image.stat().st_size == target or process.poll() is not None)
-        time.sleep(generator.choice([0, 0.005, 0.02, 0.05]))  # This chooses the moment of the fault.
-        machine.cut_power()
-        stop.set()
-        writer.join()
-        kill(process)
-        machine.switch_off()
-        machine.boot()
-        machine.check()
-        run(*machine.command("Mount"))
-        found = content_of(machine.homes / "0")
-        assert acknowledged and acknowledged.items() <= found.items(), "flushed files are missing"
-        run(*machine.command("Resize", size + 1300 * MEBIBYTE))
-    return f"power cut while the storage {'grew' if seed % 3 else 'shrank'}, after {len(acknowledged)} files"
 
 
 def fill(path: pathlib.Path) -> None:
@@ -179,14 +139,13 @@ def fill(path: pathlib.Path) -> None:
 def fill_the_disk() -> str:
     with machine_with(1500) as machine:
         fill(machine.data / "ballast")
-        assert subprocess.run(machine.command("Resize", 3000 * MEBIBYTE), capture_output=True, check=False).returncode == 1
         fill(machine.homes / "0/large")
         run("sync", "-f", machine.homes)
         size = (machine.homes / "0/large").stat().st_size
         machine.switch_off()
         machine.boot()
         machine.check()
-        run(*machine.command("Mount"))
+        assert subprocess.run(machine.command("Convert"), capture_output=True, check=False).returncode == 1
         assert size > 500 * MEBIBYTE and run("sh", "-c", f"tr -d x <{machine.homes}/0/large | wc -c").strip() == "0"
         assert (machine.homes / "0/large").stat().st_size == size
     return f"the storage took {size >> 20} MiB on a full disk"
@@ -197,7 +156,7 @@ def main() -> None:
         os.execvp("unshare", ["unshare", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc", sys.executable, "-u", *sys.argv])
     assert " shared:" not in pathlib.Path("/proc/self/mountinfo").read_text(), "this must run in a mount namespace of its own"
     for seed in range(SEEDS):
-        print(f"seed {seed}: {interrupt_conversion(seed)}; {cut_power_during_growth(seed)}")
+        print(f"seed {seed}: {interrupt_conversion(seed)}")
     print(fill_the_disk())
 
 

@@ -23,6 +23,7 @@ public sealed class UpgradeChecksTests
     [InlineData("package_version=", "none=", "not installed from a package")]
     [InlineData("x86_64", "aarch64", "no deb package")]
     [InlineData("9000000", "9000", "MiB free")]
+    [InlineData("status=", "in_image=shop\nstatus=", "'pryvd restart shop' moves it")]
     public void Each_obstacle_is_reported(string fact, string changed, string expected)
     {
         var problems = UpgradeChecks.Problems(Survey(Good.Replace(fact, changed, StringComparison.Ordinal)), "ours", Packages);

@@ -46,6 +46,9 @@ internal sealed class MachineSurvey
         ! has pryvd || echo "program_version=$(pryvd version -o table | cut -d' ' -f2)"
         sed -n 's/^advertise: *\([^ #]*\).*/advertise=\1/p' /etc/pryvd/pryvd.yaml 2>/dev/null || true
         sed -n 's/^data_dir: *\([^#]*\).*/data_dir=\1/p' /etc/pryvd/pryvd.yaml 2>/dev/null || true
+        for image in /var/lib/pryvd/homes/.storage/*/image; do
+          [ ! -e "$image" ] || echo "in_image=$(basename "$(dirname "$image")")"
+        done
         [ ! -e /var/lib/pryvd/identity/cluster.json ] || echo identity=present
         ! has pryvd || echo "status=$(pryvd status -o json 2>/dev/null | tr -d '\n')"
         """;
@@ -100,6 +103,9 @@ internal sealed class MachineSurvey
 
     /// <summary>The protocol, the local address and the processes of each listening socket, as ss prints them.</summary>
     public IEnumerable<string> Listeners => _values["listener"];
+
+    /// <summary>The components whose data is in a <see cref="SnapshotStorage"/>.</summary>
+    public IEnumerable<string> ComponentsInImages => _values["in_image"];
 
     public HostFirewall Firewall => new(Fact("ufw"), Fact("default_zone"), Fact("active_zones"));
 

@@ -34,6 +34,12 @@ internal static class UpgradeChecks
             yield return MachineChecks.NoPackage(machine);
         }
 
+        foreach (var component in machine.ComponentsInImages)
+        {
+            yield return $"the data of {component} is still in a Btrfs image, which the new release does not enlarge. "
+                + $"'{Suggestion.Restart.For(component)}' moves it to the plain disk.";
+        }
+
         if (machine.FreeBytes < MinFreeBytes)
         {
             yield return $"/var/lib has {machine.FreeBytes >> 20} MiB free, and the upgrade needs {MinFreeBytes >> 20} MiB.";

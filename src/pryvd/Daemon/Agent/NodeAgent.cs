@@ -117,7 +117,6 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
             var restarts = new RestartHistory(local, host.Clock);
             var senders = new Mirroring.MirrorSenders(session, self.Paths, driver, leader, restarts);
             var receiver = new Mirroring.MirrorReceiver(session, self.Paths, driver);
-            var storage = new Storage.StorageManager(session, self.Paths, driver, senders, receiver);
             var standbys = new StandbyContext(session, leader, self.Paths, driver, receiver, new StandbyRegistry());
             var gates = new Mirroring.GateKeeper(session, self.Paths, driver);
             var lapses = new Mirroring.LapsedLeases(() => session.Store.Read().State, self.Node);
@@ -146,10 +145,10 @@ internal sealed class NodeAgent(NodeHost host, LeaderCalls leader, ArtifactStore
                 ReportReturnedProjects = projects => Returned = projects,
                 Hooks = new HookRunner(() => session.Store.Read().State, SelfNow, _secrets, gated),
                 Folders = new HomeFolders(self.Paths, session.ClusterId, host.Clock),
-                Storage = storage,
+                Storage = new Storage.StorageManager(session, self.Paths, driver),
                 Senders = senders,
                 MirrorReadiness = new Mirroring.MirrorReadiness(self.Paths, IsService ? driver : null),
-                StandbyManager = new StandbyManager(standbys, storage, CreateStandbyKinds),
+                StandbyManager = new StandbyManager(standbys, CreateStandbyKinds),
                 Leader = leader,
                 Secrets = _secrets,
                 Files = new RenderedFiles(self.Paths),

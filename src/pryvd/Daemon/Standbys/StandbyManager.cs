@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using Pryvd.Agent.Data;
 using Pryvd.Agent.Mirroring;
-using Pryvd.Agent.Storage;
+using Pryvd.Hosting;
 using Pryvd.Model;
 using Pryvd.Model.Components;
 using Pryvd.Model.Copies;
@@ -13,11 +13,7 @@ namespace Pryvd.Agent.Runner;
 /// Owns the standbys on this node, and holds their locks. The cluster's record decides which kind catches up, and the files on
 /// the disk decide which kind is read or promoted. The two differ while a standby changes its kind.
 /// </summary>
-internal sealed class StandbyManager(
-    StandbyContext context,
-    StorageManager storage,
-    Func<StandbyContext, InstanceId, StandbyKinds> createKinds
-)
+internal sealed class StandbyManager(StandbyContext context, Func<StandbyContext, InstanceId, StandbyKinds> createKinds)
 {
     private readonly ConcurrentDictionary<InstanceId, StandbyKinds> _standbys = new();
     private readonly UserLocks _locks = new();
@@ -30,8 +26,7 @@ internal sealed class StandbyManager(
     {
         var instance = round.Instance;
         var kinds = _standbys.GetOrAdd(instance, _ => createKinds(context, instance));
-        using var usage = await storage.UseForStandbyAsync(instance.Component, cancel);
-        storage.RequireMounted(instance.Component);
+        new SnapshotStorage(context.Paths.HomesOf(instance.Component)).RequireMounted();
         using var standbyLock = await LockAsync(instance, cancel);
         var state = context.State;
         if (
@@ -105,7 +100,6 @@ internal sealed class StandbyManager(
     /// <returns>Null if no point could be kept.</returns>
     public async Task<DataCopy?> KeepPointAsync(InstanceId instance, long sinceMs, CancellationToken cancel)
     {
-        using var usage = await storage.UseAsync(instance.Component, cancel);
         using var standbyLock = await LockAsync(instance, cancel);
         if (_history.FindSince(instance, sinceMs) is null)
         {

@@ -1,27 +1,18 @@
-using Pryvd.Model.Copies;
-
 namespace Pryvd.Hosting;
 
-/// <summary>
-/// The space that the data in a folder can use. For a folder on <see cref="SnapshotStorage"/>, that includes the space by which
-/// the storage can grow.
-/// </summary>
+/// <summary>The space and the inodes that the data in a folder can use.</summary>
 internal sealed class DataDisk(string folder)
 {
     private const long MinFreeInodes = 1_000;
     private const long MaxHistoryFreeInodes = 200_000;
 
-    private readonly DriveInfo _own = new(folder);
-
-    private readonly DriveInfo? _below =
-        OperatingSystem.IsLinux() && SnapshotStorage.Containing(folder) is { } storage ? new DriveInfo(storage.Files) : null;
+    private readonly DriveInfo _drive = new(folder);
 
     public string Name => folder;
 
-    public long TotalSize => (_below ?? _own).TotalSize;
+    public long TotalSize => _drive.TotalSize;
 
-    public long AvailableFreeSpace =>
-        _own.AvailableFreeSpace + Math.Max(0, (_below?.AvailableFreeSpace ?? 0) - StorageSpace.DiskReserveBytes);
+    public long AvailableFreeSpace => _drive.AvailableFreeSpace;
 
     /// <summary>Whether too few inodes are free for a copy to go on, because the rest is left to the instances.</summary>
     public bool IsOutOfInodes => LacksInodes(MinFreeInodes);

@@ -18,9 +18,6 @@ internal static class Subvolumes
     private const uint DeleteRequest = 0x5000940f;
     private const uint SyncRequest = 0x9408;
     private const uint ListChildrenRequest = 0xd000943d;
-    private const uint DeviceInfoRequest = 0xd000941e;
-    private const int DeviceAllocatedOffset = 24;
-    private const int DeviceSizeOffset = 32;
     private const int ArgumentBytes = 4_096;
     private const int ChildCountOffset = 4_088;
 
@@ -102,19 +99,6 @@ internal static class Subvolumes
             previous = disk.AvailableFreeSpace;
             await Task.Delay(TimeSpan.FromSeconds(1), clock, cancel);
         }
-    }
-
-    /// <summary>Returns the size of a file system on one device, and how much of it is assigned to data or metadata.</summary>
-    /// <exception cref="IOException">The folder is not on Btrfs.</exception>
-    public static (long Bytes, long AllocatedBytes) ReadDeviceSize(string folder)
-    {
-        const long firstDevice = 1;
-        using var handle = Libc.Open(folder, Libc.CloseOnExec);
-        var argument = new byte[ArgumentBytes];
-        MemoryMarshal.Write(argument, firstDevice);
-        return FileSystem.KindOf(handle) == FileSystemKind.Btrfs && Libc.Ioctl(handle, DeviceInfoRequest, argument) == 0
-            ? (BitConverter.ToInt64(argument, DeviceSizeOffset), BitConverter.ToInt64(argument, DeviceAllocatedOffset))
-            : throw new IOException($"No Btrfs file system is mounted at {folder}.");
     }
 
     private static bool MayHaveChildren(SafeFileHandle subvolume)

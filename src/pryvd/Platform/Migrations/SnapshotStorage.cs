@@ -1,5 +1,4 @@
 using System.Runtime.Versioning;
-using Pryvd.Model.Copies;
 
 namespace Pryvd.Hosting;
 
@@ -37,10 +36,8 @@ internal sealed record SnapshotStorage(string Folder)
 
     public bool Exists => File.Exists(Image);
 
-    public bool IsMounted => Subvolumes.IsSubvolume(Folder);
-
     /// <summary>Whether <see cref="Folder"/> does not show the data, as after a reboot or an interrupted conversion.</summary>
-    public bool NeedsMount => Exists ? !IsMounted : Directory.Exists(Plain);
+    public bool NeedsMount => Exists ? !Subvolumes.IsSubvolume(Folder) : Directory.Exists(Plain);
 
     /// <summary>Lists the storage of all components.</summary>
     public static IReadOnlyList<SnapshotStorage> All(string homes) =>
@@ -60,25 +57,12 @@ internal sealed record SnapshotStorage(string Folder)
             ? $"{new SnapshotStorage(Path.GetDirectoryName(folder)!).Source}/{Path.GetFileName(folder)}"
             : null;
 
-    /// <summary>Returns the storage that contains the path, or null.</summary>
-    public static SnapshotStorage? Containing(string path)
+    /// <exception cref="IOException"><see cref="Folder"/> does not show the data.</exception>
+    public void RequireMounted()
     {
-        for (var folder = path; Path.GetDirectoryName(folder) is { Length: > 0 } parent; folder = parent)
+        if (NeedsMount)
         {
-            if (new SnapshotStorage(folder) is { Exists: true } storage)
-            {
-                return storage;
-            }
+            throw new IOException($"{Image} is not mounted at {Folder}; 'pryvd status' shows why.");
         }
-
-        return null;
-    }
-
-    /// <exception cref="IOException">The storage is not mounted.</exception>
-    public StorageSpace Measure()
-    {
-        var (bytes, allocated) = Subvolumes.ReadDeviceSize(Folder);
-        var disk = FileSystem.SpaceOf(Files);
-        return new StorageSpace(bytes, FileSystem.SpaceOf(Folder).FreeBytes, bytes - allocated, disk.Bytes, disk.FreeBytes);
     }
 }

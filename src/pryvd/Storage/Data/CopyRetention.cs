@@ -46,14 +46,8 @@ internal sealed class CopyRetention(CopyCatalog catalog)
 
     public static bool IsShortForHistory(AgentPaths paths)
     {
-        // Snapshot storage gives its free space back to a disk that is short of space, but only after a while.
-        var disk = new DriveInfo(paths.Homes);
-        var inStorage = SnapshotStorage
-            .All(paths.Homes)
-            .Where(storage => storage.IsMounted)
-            .Sum(storage => storage.Measure().SpareBytes);
-        return CopyPolicy.IsShortForHistory(disk.AvailableFreeSpace + inStorage, disk.TotalSize)
-            || new DataDisk(paths.Homes).IsShortOfInodes;
+        var disk = new DataDisk(paths.Homes);
+        return CopyPolicy.IsShortForHistory(disk.AvailableFreeSpace, disk.TotalSize) || disk.IsShortOfInodes;
     }
 
     /// <summary>Scans the data folders and applies the retention policy. The cluster state must be current.</summary>

@@ -163,7 +163,7 @@ internal static class CopyStore
             var isPurged =
                 !running.Components.ContainsKey(folder.Name)
                 && running.Deleted.GetValueOrDefault(folder.Name) is { DataRetention: DataRetention.Purged };
-            if (!isPurged || folder.LinkTarget is not null || new SnapshotStorage(paths.HomesOf(folder.Name)).Exists)
+            if (!isPurged || folder.LinkTarget is not null)
             {
                 continue;
             }

@@ -13,7 +13,6 @@ public sealed record AgentPaths(string Data)
     public const string MovedSuffix = CopyPolicy.RetiredSuffix;
     public const string StandbySuffix = ".standby";
     public const string SnapshotReferencesName = ".snapshots";
-    public const string NewSubvolumeSuffix = ".subvolume";
 
     /// <summary>Name suffix of an old data folder that was replaced.</summary>
     public const string RetiredSuffix = CopyPolicy.FormerSuffix;
@@ -98,9 +97,6 @@ public sealed record AgentPaths(string Data)
     /// folder.
     /// </summary>
     public string Standby(InstanceId instance) => $"{Home(instance)}{StandbySuffix}";
-
-    /// <summary>The Btrfs subvolume that is about to replace an instance's plain data folder.</summary>
-    public string NewSubvolume(InstanceId instance) => $"{Home(instance)}{NewSubvolumeSuffix}";
 
     /// <summary>
     /// Path of a standby snapshot that was taken between the two times, which are cluster times in milliseconds.

@@ -664,8 +664,8 @@ public sealed record AlertCode(
         "snapshot_storage_failed",
         NoticeKind.Standby,
         AlertSeverity.Warning,
-        "A node cannot mount, grow or empty a Btrfs image in which an earlier release stored data.",
-        "The data of {name} is unavailable, has no room to grow, or stays in the slower image.",
+        "A node cannot mount or empty a Btrfs image in which an earlier release stored data.",
+        "The data of {name} is unavailable, or stays in an image that cannot grow.",
         Suggestion.Show.For("{target}")
     );
 

@@ -187,7 +187,6 @@ internal sealed class DatabaseConverter(
 
         await context.ExecSessions.CloseShellAsync(service.Instance.Parent);
         using var exclusive = await _locks.EnterAsync(service.Instance.Parent, user: "", cancel);
-        using var storage = await context.Storage.UseForStartAsync(service.Instance, cancel);
         using var mirror = await context.Senders.UseForStartAsync(service.Instance.Parent, cancel);
         var request = await completeAsync(RequestOf(service, configuration, withMachine: true));
         await using (var earlierRun = new ConversionRun(context, service, request))

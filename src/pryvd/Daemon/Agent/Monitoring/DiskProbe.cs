@@ -23,7 +23,7 @@ internal sealed class DiskProbe
         try
         {
             var (probed, mounts) = (new HashSet<ulong>(), MountTable.Read());
-            foreach (var folder in components.Distinct().Where(folder => !new SnapshotStorage(folder).Exists).Prepend(homes))
+            foreach (var folder in components.Distinct().Prepend(homes))
             {
                 _folder = folder;
                 if (FileStat.FromPath($"{folder}/.") is not { } stat || !probed.Add(stat.Device))

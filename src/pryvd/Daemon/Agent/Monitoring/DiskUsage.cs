@@ -83,7 +83,7 @@ internal sealed class DiskUsage(AgentPaths paths, string root)
 
     /// <summary>On a disk of homes the path decides, because each Btrfs subvolume has its own device number.</summary>
     private bool IsOnDisk(string folder) =>
-        root != paths.Data && SnapshotStorage.Containing(folder) is null
+        root != paths.Data
             ? $"{folder}/".StartsWith($"{root}/", StringComparison.Ordinal)
             : FileStat.FromPath(MountTable.Read().IsMirror(folder) ? Path.GetDirectoryName(folder)! : folder) is { } stat
                 && stat.Device == FileStat.FromPath(paths.Data)?.Device;

@@ -35,7 +35,7 @@ internal sealed class WatchedDisk(AgentPaths paths, string folder)
             .Select(point => point[homes.Length..])
             .Where(below => below.Count(character => character == '/') <= 2)
             .Select(below => paths.Homes + below)
-            .Where(folder => Directory.Exists(folder) && !new SnapshotStorage(folder).Exists)
+            .Where(Directory.Exists)
             .Distinct();
         return isSeparate ? mounted.Prepend(paths.Homes) : mounted;
     }

@@ -78,7 +78,15 @@ internal sealed class AgentRunner(
     public async Task RunAsync()
     {
         _ = context.Session.Ended.ContinueWith(_ => _stop.Cancel(), TaskScheduler.Default);
-        await context.Storage.MountAllAsync(CancellationToken.None);
+        try
+        {
+            await context.Storage.ConvertAllAsync(_stop.Token);
+        }
+        catch (OperationCanceledException) when (_stop.IsCancellationRequested)
+        {
+            return;
+        }
+
         await using var effectRunner = new EffectRunner(context, PostAsync, _stop.Token);
         _effectRunner = effectRunner;
         context.RequestReport = () => _inbox.Writer.TryWrite(new AgentEvent.WorkChanged());
@@ -102,13 +110,7 @@ internal sealed class AgentRunner(
             Repeat(new FailoverPreparer(context).Periodic),
             RunWithRestart("rendering the files of instances", effectRunner.ConfigureAsync),
             RunWithRestart("forwarding between containers", () => context.Network.Forwarder.RunAsync(PostAsync, _stop.Token)),
-            context.Session.Faults.RunWithRestartAsync(
-                "maintaining snapshot storage",
-                () => context.Storage.RunAsync(_stop.Token),
-                context.Session.Ended,
-                _stop.Token,
-                Sessions.FailurePolicy.LogAndRetryAll
-            ),
+            Repeat(context.Storage.Periodic),
             RunWithRestart("deleting unused files", effectRunner.PruneAsync),
             RunWithRestart("reading the replication positions of replicas", () =>
                 new PositionPoller(context, PostAsync).RunAsync(_stop.Token)

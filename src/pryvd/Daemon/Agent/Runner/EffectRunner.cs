@@ -11,7 +11,6 @@ using Pryvd.Agent.Files;
 using Pryvd.Agent.Images;
 using Pryvd.Agent.Logs;
 using Pryvd.Agent.Replicas;
-using Pryvd.Agent.Storage;
 using Pryvd.Agent.Upgrades;
 using Pryvd.Guard.Native;
 using Pryvd.Model.Components;
@@ -37,7 +36,6 @@ internal sealed class EffectRunner : IAsyncDisposable
     private readonly CheckRunner _checks;
     private readonly ConfigurationWatcher _configurationWatcher;
     private readonly RemovedUserCleaner _removedUsers;
-    private readonly SubvolumeConverter _subvolumes;
     private readonly KeptContainers _keptContainers;
     private readonly DatabaseConverter _databases;
     private readonly SemaphoreSlim _driverCalls = new(MaxConcurrentDriverCalls);
@@ -51,7 +49,6 @@ internal sealed class EffectRunner : IAsyncDisposable
     {
         (_context, _post, _stop) = (context, post, stop);
         _removedUsers = RemovedUserCleaner.Create(context);
-        _subvolumes = new SubvolumeConverter(context);
         Trials = new TrialMonitor(context, stop);
         _keptContainers = new KeptContainers(context.Session.Store, context.Driver);
         _databases = new DatabaseConverter(context, post, CompleteAsync);
@@ -80,7 +77,6 @@ internal sealed class EffectRunner : IAsyncDisposable
         {
             await Task.Delay(PruneInterval, _context.Session.Clock, _stop);
             await TryPruneAsync(PruneVersionsAsync, "Unused unpacked versions");
-            await TryPruneAsync(CleanUpConversionsAsync, "The leftovers of a conversion to a Btrfs subvolume");
             await TryPruneAsync(_databases.PruneAsync, "The data of an earlier PostgreSQL");
             await TryPruneAsync(() => _keptContainers.DiscardOutdatedAsync(_stop), "Outdated containers");
             await TryPruneAsync(Trials.PruneAsync, "The firewall tables of finished updates");
@@ -145,15 +141,6 @@ internal sealed class EffectRunner : IAsyncDisposable
         return Task.CompletedTask;
     }
 
-    /// <summary>Covers instances that are not started again after an interrupted conversion.</summary>
-    private async Task CleanUpConversionsAsync()
-    {
-        foreach (var instance in _subvolumes.FindUnfinished())
-        {
-            await _folderQueue.Enqueue($"{instance}", () => Task.Run(() => _subvolumes.CleanUp(instance), _stop))();
-        }
-    }
-
     private void Execute(AgentEffect effect)
     {
         switch (effect)
@@ -177,7 +164,7 @@ internal sealed class EffectRunner : IAsyncDisposable
                 RunInBackground(effect, () => NotifyReloadAsync(reload));
                 break;
             case AgentEffect.Follow follow:
-                RunInBackground(effect, () => _subvolumes.ExcludeAsync(follow.Assignment.Instance, () => FollowAsync(follow)));
+                RunInBackground(effect, () => FollowAsync(follow));
                 break;
             case AgentEffect.ChangeRole change:
                 RunInBackground(effect, async () =>
@@ -192,8 +179,7 @@ internal sealed class EffectRunner : IAsyncDisposable
                 );
                 break;
             case AgentEffect.Convert convert:
-                var conversion = _databases.Begin(convert, _stop);
-                RunInBackground(effect, () => _subvolumes.ExcludeAsync(convert.Assignment.Instance, conversion));
+                RunInBackground(effect, _databases.Begin(convert, _stop));
                 break;
             case AgentEffect.CancelConversion cancelled:
                 _databases.Cancel(cancelled.Instance);
@@ -247,9 +233,7 @@ internal sealed class EffectRunner : IAsyncDisposable
                 DeleteUnusedFiles(promoted.Owner.Instance);
                 break;
             case AgentEffect.RecordTask finished:
-                RunInBackground(effect, () =>
-                    _subvolumes.ExcludeAsync(finished.Task.Instance, () => RecordTaskAsync(finished.Task))
-                );
+                RunInBackground(effect, () => RecordTaskAsync(finished.Task));
                 break;
             case AgentEffect.Unwatch unwatch:
                 _checks.Unwatch(unwatch.Instance, unwatch.Run);
@@ -286,7 +270,7 @@ internal sealed class EffectRunner : IAsyncDisposable
             case AgentEffect.Start start:
                 RunInBackground(effect, async () =>
                 {
-                    await _subvolumes.ExcludeAsync(start.Request.Instance, () => StartAsync(start));
+                    await StartAsync(start);
                     await new LifecycleRunner(_context).AfterStartAsync(start, _stop);
                 });
                 break;
@@ -452,7 +436,6 @@ internal sealed class EffectRunner : IAsyncDisposable
             return;
         }
 
-        using var storage = await _context.Storage.UseForStartAsync(assignment.Instance, _stop);
         var result = await FinishResetAsync(assignment) ?? CreateFolder(assignment);
         if (result is AgentEvent.FolderCreated created && assignment.Parent is { Spec.Kind: MemberKind.Database } replica)
         {
@@ -465,11 +448,6 @@ internal sealed class EffectRunner : IAsyncDisposable
             {
                 result = new AgentEvent.FolderFailed(assignment.Instance, assignment.Generation, failure.Message, false);
             }
-        }
-
-        if (result is AgentEvent.FolderCreated)
-        {
-            await _subvolumes.TryConvertAsync(assignment.Instance.Parent, _stop);
         }
 
         await _post(result);
@@ -584,7 +562,6 @@ internal sealed class EffectRunner : IAsyncDisposable
         }
 
         var instance = cleanUp.Instance.Parent;
-        _subvolumes.CleanUp(instance);
         var hasMoved = _context.Session.Store.Read().State.Running.Assignments.Find(instance) is { HomeJob: > 0 };
         if (_context.Folders.CleanUp(instance) is { } home && !hasMoved)
         {
@@ -640,7 +617,6 @@ internal sealed class EffectRunner : IAsyncDisposable
     {
         var (request, paths) = (start.Request, _context.Self.Paths);
         await _context.ExecSessions.CloseShellAsync(request.Instance.Parent);
-        using var storage = await _context.Storage.UseForStartAsync(request.Instance, _stop);
         IDisposable? usage;
         try
         {
@@ -699,7 +675,6 @@ internal sealed class EffectRunner : IAsyncDisposable
         var stamp = new TaskStamp(_context.Self.Paths, task);
         try
         {
-            using var storage = await _context.Storage.UseForStartAsync(task.Instance, _stop);
             if (!stamp.IsCurrent())
             {
                 // The write must pass through the mirror.

@@ -1,5 +1,3 @@
-using System.Globalization;
-using Microsoft.Win32.SafeHandles;
 using Pryvd.Hosting;
 
 namespace Pryvd.Agent.Storage;
@@ -31,28 +29,6 @@ internal sealed class BtrfsImage(string file)
     }
 
     /// <summary>
-    /// Changes the size while the file system is in use. The file is at least as large as the file system at every moment, also
-    /// after a power failure.
-    /// </summary>
-    public void Resize(string folder, long bytes)
-    {
-        using var image = Libc.Open(file, Libc.ReadWrite | Libc.CloseOnExec);
-        string[] resize = ["btrfs", "filesystem", "resize", bytes.ToString(CultureInfo.InvariantCulture), folder];
-        if (bytes >= Subvolumes.ReadDeviceSize(folder).Bytes)
-        {
-            Reserve(image, bytes);
-            SystemTool.Run("losetup", "--set-capacity", LoopDevice());
-            SystemTool.Run(resize);
-            return;
-        }
-
-        SystemTool.Run(resize);
-        DurableFile.FlushAll(folder);
-        RandomAccess.SetLength(image, Subvolumes.ReadDeviceSize(folder).Bytes);
-        SystemTool.Run("losetup", "--set-capacity", LoopDevice());
-    }
-
-    /// <summary>
     /// Runs mount or umount so that the daemon and the container engine see the result. The guard's systemd unit has a mount
     /// namespace that receives the mounts of the machine, but does not pass on its own.
     /// </summary>
@@ -65,20 +41,6 @@ internal sealed class BtrfsImage(string file)
                 .FromPath(MountTable.RealPath(parent))!
                 .IsSameFile(FileStat.FromPath($"/proc/1/root{MountTable.RealPath(parent)}"));
         SystemTool.Run(isOfMachine ? ["nsenter", "--target=1", "--mount", "--", .. command] : command);
-    }
-
-    /// <summary>Calls fallocate itself, because the C library's fallback would write zeros into a file that is in use.</summary>
-    private void Reserve(SafeFileHandle image, long bytes)
-    {
-        var before = RandomAccess.GetLength(image);
-        if (Libc.Allocate((int)image.DangerousGetHandle(), mode: 0, offset: 0, bytes) != 0)
-        {
-            var error = Libc.LastError();
-            RandomAccess.SetLength(image, before);
-            throw new IOException($"The space for {file} could not be reserved: {error}.");
-        }
-
-        DurableFile.Flush(image, file);
     }
 
     private string LoopDevice() =>

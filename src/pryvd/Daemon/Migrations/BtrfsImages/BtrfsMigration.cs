@@ -255,7 +255,7 @@ internal sealed class BtrfsMigration(AgentPaths paths, string? device, long imag
         }
 
         ReportProgress($"Copying and verifying {Quantities.FormatApproximateSize(DirectoryTree.Size(paths.Homes))}.");
-        using (var copy = new HomesCopy(paths.Homes, NewMount, manifests: null, bootId: ""))
+        using (var copy = new HomesCopy(paths.Homes, NewMount))
         {
             copy.RunPass(cancel);
             Require(

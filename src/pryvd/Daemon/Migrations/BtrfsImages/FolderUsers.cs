@@ -6,26 +6,8 @@ namespace Pryvd.Agent.Storage;
 /// <summary>Finds the processes that use a folder, without the help of the daemon or the guard process.</summary>
 internal static class FolderUsers
 {
-    /// <summary>
-    /// The hidden subcommand for <see cref="Check"/>. The guard runs it, because the daemon may not inspect other users' processes.
-    /// </summary>
-    public const string Verb = "folder-unused";
-
     private const int RootField = 3;
     private const int MountPointField = 4;
-
-    /// <summary>Prints a process that uses the folder, if there is one.</summary>
-    /// <returns>The exit code, which is 0 if the folder is unused.</returns>
-    public static int Check(string folder, string exceptArgument, TextWriter output)
-    {
-        if (Find(folder, exceptArgument).FirstOrDefault() is not { } user)
-        {
-            return 0;
-        }
-
-        output.WriteLine($"process {user} is using it");
-        return 1;
-    }
 
     /// <summary>
     /// Returns the pid and name of each process that runs in the folder or was started for it or for a subfolder.

@@ -9,16 +9,13 @@ namespace Pryvd.Agent.Storage;
 /// Copies a folder with homes and their other copies to another file system. A pass can be repeated, and
 /// then reads only the files that have changed.
 /// </summary>
-/// <param name="manifests">The folder for the lists of files that a later process continues from, or null.</param>
-internal sealed class HomesCopy(string from, string to, string? manifests, string bootId) : IDisposable
+internal sealed class HomesCopy(string from, string to) : IDisposable
 {
-    private TreeReplica? _copy;
-    private TreeEntry? _known;
+    private readonly TreeReplica _copy = new(to, null, "");
+    private TreeEntry _known = Manifests.Empty;
 
     /// <inheritdoc cref="TreeScanner.Excluded"/>
     public IReadOnlyList<string> Excluded { get; init; } = [];
-
-    private string? SourceManifest => manifests is null ? null : $"{manifests}/source.manifest";
 
     /// <summary>Whether a folder is a home.</summary>
     /// <param name="folder">A path such as <c>shop/0</c>.</param>
@@ -38,8 +35,6 @@ internal sealed class HomesCopy(string from, string to, string? manifests, strin
     /// <exception cref="IOException">The copy failed, or differs from what was read.</exception>
     public bool RunPass(CancellationToken cancel)
     {
-        _copy ??= new TreeReplica(to, manifests is null ? null : $"{manifests}/copy.manifest", bootId);
-        _known ??= (SourceManifest is null ? null : ManifestFile.Load(SourceManifest, bootId))?.Root ?? Manifests.Empty;
         using var root = DiskFolder.Open(from);
         var before = Manifests.Digest(_known, ManifestDetail.Content);
         var diff = new TreeDiff(_copy.Apply, new FlushTimes().Flush, cancel)
@@ -56,13 +51,8 @@ internal sealed class HomesCopy(string from, string to, string? manifests, strin
             throw new IOException($"The copy differs from {from}, which was not changed. Check the disk.");
         }
 
-        if (SourceManifest is not null)
-        {
-            _ = ManifestFile.TrySave(SourceManifest, bootId, _known);
-        }
-
         return before == after;
     }
 
-    public void Dispose() => _copy?.Dispose();
+    public void Dispose() => _copy.Dispose();
 }

@@ -25,7 +25,7 @@ internal static class SharedCopy
         if (!await Task.Run(() => Subvolumes.TrySnapshot(from, to), cancel))
         {
             Subvolumes.CreateFolder(to);
-            await FillAsync(driver, from, to, DefaultTimeout, cancel);
+            await FillAsync(driver, from, to, cancel);
         }
 
         return true;
@@ -46,20 +46,22 @@ internal static class SharedCopy
 
     /// <summary>Reflinks all files into an empty folder.</summary>
     /// <exception cref="IOException">Copying failed, and the destination was deleted.</exception>
-    public static async Task FillAsync(IDriver? driver, string from, string to, TimeSpan timeout, CancellationToken cancel)
+    private static async Task FillAsync(IDriver? driver, string from, string to, CancellationToken cancel)
     {
         string[] arguments = ["/bin/cp", "-a", "--reflink=always", "--", $"{from}/.", to];
         var end = await new BoundedCommand(arguments, new Dictionary<string, string> { ["LC_ALL"] = "C" }, "/")
         {
             Driver = driver,
-            Timeout = timeout,
+            Timeout = DefaultTimeout,
             MaxOutput = 500,
             IncludesStderr = true,
         }.RunAsync(cancel);
         if (end.ExitCode != 0)
         {
             await Task.Run(() => CopyStore.Delete(to), CancellationToken.None);
-            throw new IOException(end.ExitCode is null ? $"the copy took longer than {timeout.TotalSeconds} s" : end.LastLine);
+            throw new IOException(
+                end.ExitCode is null ? $"the copy took longer than {DefaultTimeout.TotalSeconds} s" : end.LastLine
+            );
         }
     }
 }

@@ -1,8 +1,5 @@
-using System.Diagnostics;
-using System.Globalization;
 using Pryvd.Agent.Core;
 using Pryvd.Agent.Data;
-using Pryvd.Guard.Native;
 using Pryvd.Hosting;
 using Pryvd.Model.Copies;
 
@@ -10,18 +7,11 @@ namespace Pryvd.Agent.Storage;
 
 internal enum StorageAction
 {
-    /// <summary>Mounts the storage, and completes or undoes an interrupted <see cref="Switch"/>.</summary>
-    Mount,
+    /// <summary>Mounts the storage, completes or undoes an interrupted conversion, and deletes what has expired in a former image.</summary>
+    Maintain,
 
-    /// <summary>Copies the component's folder to the plain disk while it is in use.</summary>
-    Copy,
-
-    /// <summary>Copies the last changes, and puts the copy in place of the mount.</summary>
-    Switch,
-    Resize,
-
-    /// <summary>Deletes what has expired in a former image, and finally the image.</summary>
-    Remove,
+    /// <summary>Also copies the data to the plain disk, and puts the copy in place of the mount.</summary>
+    Convert,
 }
 
 /// <summary>
@@ -33,32 +23,24 @@ internal sealed class StorageProcess(AgentPaths paths, SnapshotStorage storage)
     /// <summary>The hidden subcommand.</summary>
     public const string Verb = "storage-work";
 
-    /// <summary>The exit code if a process uses the folder. Nothing was changed.</summary>
-    public const int InUse = 3;
+    private static readonly TimeSpan UserTimeout = TimeSpan.FromSeconds(2);
 
-    private const int MaxLivePasses = 4;
+    public static bool NeedsMaintenance(SnapshotStorage storage) =>
+        storage.NeedsMount
+        || (
+            !storage.Exists
+            && (
+                !Subvolumes.IsSubvolume(storage.Source)
+                || Directory.GetDirectories(storage.Source) is []
+                || Expired(storage).Any()
+            )
+        );
 
-    private static readonly TimeSpan TargetPassTime = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan UserTimeout = TimeSpan.FromMilliseconds(300);
-
-    /// <summary>Whether the folder has any data. The snapshots that only serve to detect changes do not count.</summary>
-    public static bool HasData(SnapshotStorage storage) =>
-        Directory.Exists(storage.Folder)
-        && Directory
-            .EnumerateFileSystemEntries(storage.Folder)
-            .Any(entry => Path.GetFileName(entry) != AgentPaths.SnapshotReferencesName);
-
-    /// <summary>Returns the folders of a former image that the history does not need.</summary>
-    public static IEnumerable<string> Expired(SnapshotStorage storage) =>
-        Directory
-            .GetDirectories(storage.Source)
-            .Where(folder => SnapshotStorage.FindSnapshot($"{storage.Folder}/{Path.GetFileName(folder)}") is null);
-
-    /// <param name="arguments">The action, the daemon's data folder, the component, and a size in bytes.</param>
+    /// <param name="arguments">The action, the daemon's data folder and the component.</param>
     /// <param name="errors">Receives the reason for a failure.</param>
     public static int Run(string[] arguments, TextWriter errors)
     {
-        if (arguments is not [var name, var data, var component, var size] || !Enum.TryParse<StorageAction>(name, out var action))
+        if (arguments is not [var name, var data, var component] || !Enum.TryParse<StorageAction>(name, out var action))
         {
             errors.WriteLine($"The daemon starts 'pryvd {Verb}'; it is not meant to be run by hand.");
             return 2;
@@ -67,14 +49,8 @@ internal sealed class StorageProcess(AgentPaths paths, SnapshotStorage storage)
         try
         {
             var paths = new AgentPaths(data);
-            var process = new StorageProcess(paths, new SnapshotStorage(paths.HomesOf(component)));
-            if (process.Run(action, long.Parse(size, CultureInfo.InvariantCulture)) is not { } user)
-            {
-                return 0;
-            }
-
-            errors.WriteLine($"process {user} is using the data");
-            return InUse;
+            new StorageProcess(paths, new SnapshotStorage(paths.HomesOf(component))).Run(action);
+            return 0;
         }
         catch (Exception failure) when (failure is IOException or InvalidDataException or UnauthorizedAccessException)
         {
@@ -84,42 +60,28 @@ internal sealed class StorageProcess(AgentPaths paths, SnapshotStorage storage)
         }
     }
 
-    /// <returns>A process that has prevented the action, or null.</returns>
-    private string? Run(StorageAction action, long bytes)
+    /// <summary>Returns the folders of a former image that the history does not need.</summary>
+    private static IEnumerable<string> Expired(SnapshotStorage storage) =>
+        Directory
+            .GetDirectories(storage.Source)
+            .Where(folder => SnapshotStorage.FindSnapshot($"{storage.Folder}/{Path.GetFileName(folder)}") is null);
+
+    private void Run(StorageAction action)
     {
-        DurableFile.CreateFolder(storage.Homes);
-        DurableFile.CreateFolder(Path.GetDirectoryName(storage.Files)!);
         DurableFile.CreateFolder(storage.Files);
-
-        // The image must be able to grow during a long copy, so a copy has a lock of its own.
-        using var copyLock = action is StorageAction.Copy or StorageAction.Switch ? Lock("copy-lock") : null;
-        using var mountLock = action == StorageAction.Copy ? null : Lock("lock");
-        if (mountLock is not null)
+        using var exclusive = LockFile.TryAcquire($"{storage.Files}/lock", out _)
+            ?? throw new IOException("another process is changing the snapshot storage");
+        Mount();
+        if (action == StorageAction.Convert && storage.Exists)
         {
-            Mount();
+            Convert();
         }
 
-        switch (action)
+        if (!storage.Exists)
         {
-            case StorageAction.Copy when storage.Exists:
-                CopyLive();
-                break;
-            case StorageAction.Switch when storage.Exists:
-                return FindUser(storage.Folder) ?? Switch();
-            case StorageAction.Resize:
-                new BtrfsImage(storage.Image).Resize(storage.Folder, bytes);
-                break;
-            case StorageAction.Remove when !storage.Exists:
-                Remove();
-                break;
+            Remove();
         }
-
-        return null;
     }
-
-    private LockFile Lock(string name) =>
-        LockFile.TryAcquire($"{storage.Files}/{name}", out _)
-        ?? throw new IOException("another process is changing the snapshot storage");
 
     private void Mount()
     {
@@ -162,54 +124,41 @@ internal sealed class StorageProcess(AgentPaths paths, SnapshotStorage storage)
     /// <summary>Files that were put into the folder while the data was elsewhere become an orphan, which is never deleted.</summary>
     private void SetAsideForeignFiles()
     {
-        if (HasData(storage))
+        if (Directory.Exists(storage.Folder) && Directory.EnumerateFileSystemEntries(storage.Folder).Any())
         {
             CopyStore.RenameToFree(storage.Folder, $"{storage.Folder}~unmounted-");
         }
     }
 
-    private void CopyLive()
+    private void Convert()
     {
-        using var copy = OpenCopy();
-        for (var pass = 1; pass <= MaxLivePasses; pass++)
-        {
-            var startedAt = Stopwatch.GetTimestamp();
-            copy.RunPass(CancellationToken.None);
-            if (Stopwatch.GetElapsedTime(startedAt) < TargetPassTime)
-            {
-                break;
-            }
-        }
+        // An earlier copy, its manifests and the snapshots that detected changes may have the data or the names of erased users.
+        CopyStore.Delete(storage.Plain);
+        CopyStore.Delete($"{storage.Folder}/{AgentPaths.SnapshotReferencesName}");
+        Array.ForEach(Directory.GetFiles(storage.Files, "*.manifest"), File.Delete);
+        RequireUnused();
 
-        DurableFile.FlushAll(storage.Plain);
-    }
-
-    private string? Switch()
-    {
-        // After this, no program can reach the data by its path, so the next pass is certain to be the last.
+        // After the unmount, no program can reach the data by its path.
         MountSource(storage.Image);
         if (!SpinWait.SpinUntil(TryUnmountFolder, UserTimeout))
         {
-            return "of pryvd";
+            throw new IOException("a process of pryvd is using it");
         }
 
         try
         {
-            using (var copy = OpenCopy())
-            {
-                copy.RunPass(CancellationToken.None);
-            }
-
-            // The manifests have the names of files, which may be the names of users.
-            Array.ForEach(Directory.GetFiles(storage.Files, "*.manifest"), File.Delete);
+            Copy();
             Array.ForEach(Directory.GetDirectories(storage.Source), CopyRecords);
             DurableFile.FlushAll(storage.Plain);
             DurableFile.Rename(storage.Image, storage.FormerImage);
-            return null;
         }
         finally
         {
             Mount();
+            if (storage.Exists)
+            {
+                CopyStore.Delete(storage.Plain);
+            }
         }
     }
 
@@ -246,9 +195,8 @@ internal sealed class StorageProcess(AgentPaths paths, SnapshotStorage storage)
 
     private CopyRole RoleOf(string name) => CopyCatalog.Classify(default, $"{storage.Component}/{name}").Role;
 
-    private HomesCopy OpenCopy()
+    private void Copy()
     {
-        MountSource(storage.Image);
         DurableFile.CreateFolder(Path.GetDirectoryName(storage.Plain)!);
         DurableFile.CreateFolder(storage.Plain);
 
@@ -259,28 +207,27 @@ internal sealed class StorageProcess(AgentPaths paths, SnapshotStorage storage)
             .Select(name => $"{name}/{new StandbyFolder($"{storage.Source}/{name}").Next}")
             .Where(path => Directory.Exists($"{storage.Source}/{path}"))
             .ToList();
-        RequireSpace(names[false].Sum(SizeOf) - spares.Sum(SizeOf) - DirectoryTree.Size(storage.Plain));
-        return new HomesCopy(storage.Source, storage.Plain, storage.Files, ProcessTable.BootId)
+        RequireSpace(names[false].Sum(SizeOf) - spares.Sum(SizeOf));
+        using var copy = new HomesCopy(storage.Source, storage.Plain)
         {
             Excluded = [.. names[true].Concat(spares).Concat(spares.Select(path => $"{path}.files")).Select(path => $"/{path}")],
         };
+        copy.RunPass(CancellationToken.None);
 
         long SizeOf(string path) => DirectoryTree.Size($"{storage.Source}/{path}");
 
         bool IsExcluded(string name) =>
-            name is AgentPaths.SnapshotReferencesName or FormerMirror.ParentName
+            name is FormerMirror.ParentName
             || name.Contains(CopyPolicy.HistorySuffix, StringComparison.Ordinal)
             || RoleOf(name) == CopyRole.Trash;
     }
 
-    /// <summary>The copy gives way, because the image must still be able to grow.</summary>
     private void RequireSpace(long bytes)
     {
         var disk = FileSystem.SpaceOf(storage.Files);
         if (CopyPolicy.IsShortForHistory(disk.FreeBytes - bytes, disk.Bytes))
         {
-            CopyStore.Delete(storage.Plain);
-            throw new IOException($"the disk of {storage.Homes} has no room to copy the data out of it. Free space there");
+            throw new IOException($"the disk of {storage.Homes} has no room for a copy");
         }
     }
 
@@ -305,18 +252,20 @@ internal sealed class StorageProcess(AgentPaths paths, SnapshotStorage storage)
     }
 
     /// <summary>
-    /// Processes that have the data folder as an argument do not count: the guard, and the senders of snapshots, which notice
-    /// that the folder was replaced. The check is repeated, because the daemon's scans open files for a moment.
+    /// The guard, which has the data folder as an argument, does not count. The check is repeated, because the daemon's scans open
+    /// files for a moment.
     /// </summary>
-    private string? FindUser(string folder)
+    private void RequireUnused()
     {
         string? user = null;
-        _ = SpinWait.SpinUntil(IsUnused, UserTimeout);
-        return user;
+        if (!SpinWait.SpinUntil(IsUnused, UserTimeout))
+        {
+            throw new IOException($"process {user} is using it");
+        }
 
         bool IsUnused()
         {
-            user = FolderUsers.Find(folder, exceptArgument: paths.Data).FirstOrDefault();
+            user = FolderUsers.Find(storage.Folder, exceptArgument: paths.Data).FirstOrDefault();
             return user is null;
         }
     }

@@ -153,7 +153,6 @@ internal sealed class SyncedStandby(StandbyContext context, InstanceId instance)
         var homes = context.Paths.HomesOf(instance.Component);
         DurableFile.CreateFolder(context.Paths.Homes);
         DurableFile.CreateFolder(homes);
-        var copies = new SnapshotStorage(homes).Exists ? 1 : 2;
-        return CopySpaceCheck.RequireAsync(new SourceReader(source, progress: null), homes, copies, cancel);
+        return CopySpaceCheck.RequireAsync(new SourceReader(source, progress: null), homes, copies: 2, cancel);
     }
 }

@@ -157,7 +157,6 @@ internal sealed class FrequentBackups(AgentContext context, BackupProcessRunner 
         var dataMs = isLive ? context.Session.Time.NowMs : context.Standbys.Find(instance)?.SnapshotTimeMs ?? 0;
         try
         {
-            using var storage = await context.Storage.UseAsync(instance.Component, cancel);
             var place = SourceStates.CreateForBackup(context.Self.Paths, instance);
             using var placeLock = place.TryLock() ?? throw new IOException("the previous backup is still running");
             place.DeleteReferences();

@@ -1,6 +1,7 @@
 using Pryvd.Agent.Images;
 using Pryvd.Agent.Replicas;
 using Pryvd.Agent.Runner;
+using Pryvd.Hosting;
 using Pryvd.Model.Components;
 using Pryvd.Sessions;
 using Pryvd.Store;
@@ -141,29 +142,19 @@ internal static class NodeOperations
         );
     }
 
-    /// <summary>Keeps the folders of a job's instances in place while a task runs.</summary>
+    /// <summary>Refuses a task if the folder of one of its job's instances does not show the data.</summary>
     private static WorkKind WithStorage(AgentContext context, WorkKind kind)
     {
         return kind with { Do = DoAsync };
 
-        async Task<string> DoAsync(WorkRequest request, CancellationToken cancel)
+        Task<string> DoAsync(WorkRequest request, CancellationToken cancel)
         {
-            var usages = new List<IDisposable>();
-            try
+            foreach (var instance in request.Job.Subjects.Select(JobRules.InstanceOf).OfType<InstanceId>())
             {
-                var instances = request.Job.Subjects.Select(JobRules.InstanceOf).OfType<InstanceId>();
-                foreach (var component in instances.Select(instance => instance.Component).Distinct())
-                {
-                    usages.Add(await context.Storage.UseAsync(component, request.Shutdown));
-                    context.Storage.RequireMounted(component);
-                }
+                new SnapshotStorage(context.Self.Paths.HomesOf(instance.Component)).RequireMounted();
+            }
 
-                return await kind.Do(request, cancel);
-            }
-            finally
-            {
-                usages.ForEach(usage => usage.Dispose());
-            }
+            return kind.Do(request, cancel);
         }
     }
 }

@@ -164,9 +164,7 @@ internal sealed class WorkLoop(AgentContext context, IReadOnlyList<WorkKind> kin
             && CopyRetention.IsShortForHistory(context.Self.Paths)
         )
         {
-            var homes = context.Self.Paths.Homes;
-            var folders = SnapshotStorage.All(homes).Select(storage => storage.Folder).Prepend(homes);
-            await Task.WhenAll(folders.Select(folder => Subvolumes.ReclaimAsync(folder, TimeProvider.System, cancel)));
+            await Subvolumes.ReclaimAsync(context.Self.Paths.Homes, TimeProvider.System, cancel);
         }
 
         var remaining = decisions.Count == 0 ? copies : _catalog.Scan();

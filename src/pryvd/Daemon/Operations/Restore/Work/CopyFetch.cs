@@ -44,8 +44,11 @@ internal sealed class CopyFetch(AgentContext parts)
         {
             var local = Find(parts, job, source, instance) ?? throw new WorkException($"copy {source.Id} no longer exists");
 
-            // A folder cannot be renamed out of the snapshot storage of the original.
-            return local.Role == CopyRole.Staging && SnapshotStorage.Containing(PathOf(parts, local)) is null
+            // A folder cannot be renamed from one disk to another, and the folder of a component may be a disk of its own.
+            var mounts = MountTable.Read();
+            var destination = parts.Self.Paths.HomesOf(instance.Component);
+            var isSameDisk = mounts.FileSystemOf(PathOf(parts, local)) == mounts.FileSystemOf(destination);
+            return local.Role == CopyRole.Staging && isSameDisk
                 ? Task.Run(() => TakeSnapshot(job, local, instance), cancel)
                 : CopyLocalAsync(job, local, instance, cancel);
         }

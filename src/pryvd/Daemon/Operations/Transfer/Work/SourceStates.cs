@@ -28,16 +28,15 @@ internal static class SourceStates
     /// <summary>
     /// Returns the state that this node uses to find changed files when it sends an instance's data to the standby node.
     /// </summary>
-    public static SourceState Create(AgentPaths paths, InstanceId instance) =>
-        Create(paths, ReferencesOf(paths, instance), NameOf(instance));
+    public static SourceState Create(AgentPaths paths, InstanceId instance) => Create(paths, NameOf(instance));
 
     /// <summary>Returns a place for the snapshot of a frequent backup. It is deleted as soon as it is not locked.</summary>
     public static SourceState CreateForBackup(AgentPaths paths, InstanceId instance) =>
-        Create(paths, ReferencesOf(paths, instance), $"backup:{NameOf(instance)}");
+        Create(paths, $"backup:{NameOf(instance)}");
 
     /// <summary>Returns the place for the copy that is kept from one frequent backup to the next.</summary>
     public static SourceState CreateBackupCache(AgentPaths paths, InstanceId instance) =>
-        Create(paths, ReferencesOf(paths, instance), NameOfBackupCache(instance));
+        Create(paths, NameOfBackupCache(instance));
 
     /// <summary>
     /// Returns the state that is used to find changed files while an instance is moved. A move needs its own state, because the
@@ -46,7 +45,7 @@ internal static class SourceStates
     /// <param name="readsAll">Whether to read all files, even those that were unchanged at the last standby sync.</param>
     public static SourceState CreateForMove(AgentPaths paths, InstanceId instance, long job, bool readsAll)
     {
-        var (state, ofStandby) = (Create(paths, ReferencesOf(paths, instance), NameOfMove(job)), Create(paths, instance));
+        var (state, ofStandby) = (Create(paths, NameOfMove(job)), Create(paths, instance));
         if (!readsAll && !File.Exists(state.ManifestFile) && File.Exists(ofStandby.ManifestFile))
         {
             File.Copy(ofStandby.ManifestFile, state.ManifestFile, overwrite: true);
@@ -77,20 +76,11 @@ internal static class SourceStates
     /// Deletes change-tracking data that is no longer needed. The Btrfs snapshots and file clones used for change tracking are
     /// also deleted if they are old or disk space is low.
     /// </summary>
-    private static void Prune(AgentPaths paths, HashSet<string> wanted, bool isHomesDiskShort)
+    private static void Prune(AgentPaths paths, HashSet<string> wanted, bool isDiskShort)
     {
-        var places = SnapshotStorage
-            .All(paths.Homes)
-            .Select(storage => $"{storage.Folder}/{AgentPaths.SnapshotReferencesName}")
-            .SelectMany(references => NamesIn(references).Select(name => (references, name)))
-            .Concat(
-                NamesIn(Folder(paths)).Union(NamesIn(paths.SnapshotReferences)).Select(name => (paths.SnapshotReferences, name))
-            );
-        foreach (var (references, name) in places.ToList())
+        foreach (var name in NamesIn(Folder(paths)).Union(NamesIn(paths.SnapshotReferences)).ToList())
         {
-            var state = Create(paths, references, name);
-            var isDiskShort =
-                references == paths.SnapshotReferences ? isHomesDiskShort : !SourceState.HasSpaceForReferences(references);
+            var state = Create(paths, name);
             var isWanted = wanted.Contains(name);
             using var stateLock = !isWanted || HasExpiredReferences(state, isDiskShort) ? state.TryLock() : null;
             if (stateLock is null)
@@ -122,18 +112,12 @@ internal static class SourceStates
 
     private static string NameOfMove(long job) => string.Create(CultureInfo.InvariantCulture, $"job-{job}");
 
-    /// <summary>A snapshot must be on the file system of its original.</summary>
-    private static string ReferencesOf(AgentPaths paths, InstanceId instance) =>
-        new SnapshotStorage(paths.HomesOf(instance.Component)) is { Exists: true } storage
-            ? $"{storage.Folder}/{AgentPaths.SnapshotReferencesName}"
-            : paths.SnapshotReferences;
-
-    private static SourceState Create(AgentPaths paths, string references, string name)
+    private static SourceState Create(AgentPaths paths, string name)
     {
         const UnixFileMode ownerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
         var folder = $"{Folder(paths)}/{name}";
         DiskReserve.RetryIfFull(() => Directory.CreateDirectory(folder, ownerOnly));
-        return new SourceState($"{folder}/manifest", $"{references}/{name}");
+        return new SourceState($"{folder}/manifest", $"{paths.SnapshotReferences}/{name}");
     }
 
     private static IEnumerable<string> NamesIn(string folder) =>
