@@ -13,9 +13,11 @@ mount --bind -o ro /usr usr
 mount -t proc proc proc
 mount -t sysfs sysfs sys
 mount -t tmpfs tmpfs dev
-mkdir dev/shm
+mkdir dev/shm dev/net
 cp -a /dev/null /dev/zero /dev/random /dev/urandom dev/
+cp -a /dev/net/tun dev/net/
 ln -s /proc/self/fd dev/fd
+ln -s fd/0 dev/stdin
 
 mount -t tmpfs tmpfs sys/fs/cgroup
 for controllers in "$@"; do

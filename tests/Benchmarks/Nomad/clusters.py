@@ -122,6 +122,8 @@ class Pryvd(Cluster):
 
     def wait_until_ready(self):
         until("all nodes are ready", lambda: [member.get("state") for member in self._members()] == ["ready"] * 3, interval=0.1)
+        # This fails while the private network is broken, which would distort the figures.
+        until("the private network works", lambda: self.begin("network", "status").wait(check=False).code == 0, 30, 0.5)
 
     def leader(self):
         name = until("there is a leader", lambda: (self._status(self.console) or {}).get("leader"))
