@@ -98,6 +98,26 @@ public sealed class PrivateNetworkTests(ITestOutputHelper output) : NetworkTest(
         Assert.InRange(File.GetLastWriteTimeUtc(stopped) - pausedAt, TimeSpan.FromSeconds(2.5), Timeout);
     }
 
+    /// <summary>Virtual servers that are containers often lack both.</summary>
+    [NetworkFact]
+    public async Task A_machine_without_TUN_needs_WireGuard_in_its_kernel()
+    {
+        Lab.Run(0, "mount", "-t", "tmpfs", "tmpfs", "/dev/net");
+        var hasWireGuard = Lab.Run(0, "sh", "-c", "! ip link add trial type wireguard || echo yes")
+            .Contains("yes", StringComparison.Ordinal);
+        await Nodes.FormAsync(Lab.HabitatOf(0));
+
+        var result = await Nodes[0].Cli("network", "enable", "--yes");
+
+        if (hasWireGuard)
+        {
+            result.Ok();
+            return;
+        }
+
+        result.Refused(1, "wireguard-go needs /dev/net/tun", "nothing was changed");
+    }
+
     [NetworkFact]
     [Trait("Length", "Long")]
     public async Task Obstacles_are_named_before_and_after_the_network_is_on_and_only_trusted_nodes_may_call()

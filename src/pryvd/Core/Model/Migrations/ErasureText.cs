@@ -53,7 +53,11 @@ public static class ErasureText
             (lines, report.ContinuesAfter) = (lines[..^1], last);
         }
 
-        if (action == JobWork.UserForget && lines.Length > 0 && int.TryParse(lines[0], CultureInfo.InvariantCulture, out var count))
+        if (
+            action == JobWork.UserForget
+            && lines.Length > 0
+            && int.TryParse(lines[0], CultureInfo.InvariantCulture, out var count)
+        )
         {
             (lines, report.DeletedBackups) = (lines[1..], count);
         }

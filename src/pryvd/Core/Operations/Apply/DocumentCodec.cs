@@ -86,7 +86,9 @@ internal sealed class DocumentCodec(string main)
             var key = Read(entry.Key) as YamlText ?? throw Invalid("each key of the document must be a text");
             if (!keys.Add(key.Value))
             {
-                throw Errors.Invalid($"{key.At.File}:{key.At.Line}:{key.At.Column}: duplicate key '{Clip.To(key.Value, 64)}'; keep only one");
+                throw Errors.Invalid(
+                    $"{key.At.File}:{key.At.Line}:{key.At.Column}: duplicate key '{Clip.To(key.Value, 64)}'; keep only one"
+                );
             }
 
             entries.Add(KeyValuePair.Create(key, Read(entry.Value)));

@@ -417,8 +417,6 @@ internal sealed partial class NodeNetwork : IDisposable
 
             (_error, _plan) = (failure.Message, null);
             ReportIndex(null);
-            await Task.Delay(VerifyInterval, Clock, cancel);
-            return;
         }
 
         using var waiting = CancellationTokenSource.CreateLinkedTokenSource(cancel);

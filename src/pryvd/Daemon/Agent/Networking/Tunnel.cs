@@ -14,6 +14,7 @@ namespace Pryvd.Agent.Networking;
 internal sealed class Tunnel(NetworkTools tools)
 {
     private const string UserspaceProgram = "wireguard-go";
+    private const string TunDevice = "/dev/net/tun";
     private const string RoutesPath = "/proc/net/route";
 
     /// <summary>
@@ -66,9 +67,7 @@ internal sealed class Tunnel(NetworkTools tools)
             cancel,
             $"link add {trial} type wireguard\nlink del {trial}\n"
         );
-        return error is null || NetworkTools.Find(UserspaceProgram) is not null
-            ? null
-            : $"the kernel cannot create a WireGuard interface ({error.TrimEnd('.')}); install the package {UserspaceProgram}";
+        return error is null ? null : await FindUserspaceObstacleAsync(error, cancel);
     }
 
     /// <summary>Creates and configures the interfaces. Existing ones are kept, so that their traffic continues.</summary>
@@ -280,13 +279,37 @@ internal sealed class Tunnel(NetworkTools tools)
             return;
         }
 
-        var program = NetworkTools.Find(UserspaceProgram)
-            ?? throw new NetworkException($"the kernel has no WireGuard ({error}); install the package {UserspaceProgram}");
+        if (await FindUserspaceObstacleAsync(error, cancel) is { } obstacle)
+        {
+            throw new NetworkException(obstacle);
+        }
 
         // Starts wireguard-go detached, because it must outlive this command and the guard process. setsid creates a new Unix
         // session. env -i removes the environment variable by which the guard would recognize wireguard-go as part of this
         // command.
-        await tools.RunAsync(["setsid", "--wait", "env", "-i", program, Ruleset.Tunnel], cancel);
+        string[] command = ["setsid", "--wait", "env", "-i", NetworkTools.Find(UserspaceProgram)!, Ruleset.Tunnel];
+        if (await tools.TryAsync(command, cancel) is (var log, { } failure))
+        {
+            // Its errors begin with a banner. The cause is in its log, after the level, the interface, the date and the time.
+            const int logFields = 5;
+            throw new NetworkException(
+                $"{UserspaceProgram} failed: {Lines(log).LastOrDefault()?.Split(' ', logFields)[^1] ?? failure}"
+            );
+        }
+    }
+
+    /// <summary>Returns why wireguard-go cannot stand in for the kernel, or null. The daemon's sandbox hides the devices.</summary>
+    private async Task<string?> FindUserspaceObstacleAsync(string kernelError, CancellationToken cancel)
+    {
+        var cause = $"the kernel cannot create a WireGuard interface ({kernelError.TrimEnd('.')})";
+        if (NetworkTools.Find(UserspaceProgram) is null)
+        {
+            return $"{cause}; install the package {UserspaceProgram}";
+        }
+
+        return (await tools.TryAsync(["test", "-c", TunDevice], cancel)).Error is null
+            ? null
+            : $"{cause}, and {UserspaceProgram} needs {TunDevice}; load the module wireguard or tun, or have the machine's host provide that device";
     }
 
     private static string RouteToMirror(string address, NetworkPlan plan) =>
