@@ -62,7 +62,7 @@ public sealed class FileSystemTests(ITestOutputHelper output) : ClusterTest(outp
 
     [LabFact("mkfs.btrfs")]
     [Trait("requirement", "S8")]
-    public async Task S8_data_leaves_the_image_of_an_earlier_release_when_the_daemon_starts_and_nothing_uses_it()
+    public async Task S8_data_leaves_the_image_of_an_earlier_release_at_a_reboot_if_the_disk_has_room()
     {
         var disk = Own(new PrivateDisk("ext4", megabytes: 6_000));
         var node = Nodes.Add(habitat: new Habitat { Disk = disk.Shared, CommandPrefix = disk.Enter });
@@ -85,7 +85,11 @@ public sealed class FileSystemTests(ITestOutputHelper output) : ClusterTest(outp
         File.Delete($"{node.DataDir}/ballast");
         await node.TerminateAsync();
         await node.StartAsync();
-        await Until.Holds("the instance keeps the image", () => Task.FromResult(node.Log.Contains("is using it")), Timeout);
+        await Until.Holds(
+            "the instance keeps the image",
+            () => Task.FromResult(node.Log.Contains("cannot grow. It moves out")),
+            Timeout
+        );
         Assert.True(File.Exists($"{files}/image"));
 
         await RebootAsync("true");

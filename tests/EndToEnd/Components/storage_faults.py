@@ -123,6 +123,7 @@ def interrupt_conversion(seed: int) -> str:
         for action in ("Maintain", "Convert"):
             run(*machine.command(action))
             assert content_of(machine.homes) == before, f"the data differs after {action}"
+            assert not (machine.files / "previous/notes").exists(), f"an unfinished copy is left after {action}"
         assert not machine.files.exists() and not machine.homes.is_mount(), "the image is still there"
     return f"{'power cut' if has_power_cut else 'kill'} when {step} appeared"
 

@@ -13,6 +13,9 @@ internal static class UpgradeChecks
 {
     private const long MinFreeBytes = 512L << 20;
 
+    /// <summary>From this release on, a Btrfs image does not grow, and only a reboot moves its data out.</summary>
+    private static readonly Version FixedImagesRelease = new(0, 11);
+
     public static bool IsJoined(Node node) => node.State is not ("discovered" or "commissioning" or "decommissioned");
 
     public static IEnumerable<string> Problems(MachineSurvey machine, string clusterId, IReadOnlyList<PackageFile> packages)
@@ -34,7 +37,11 @@ internal static class UpgradeChecks
             yield return MachineChecks.NoPackage(machine);
         }
 
-        foreach (var component in machine.ComponentsInImages)
+        foreach (
+            var component in MachineChecks.VersionOf(machine.PackageVersion) < FixedImagesRelease
+                ? machine.ComponentsInImages
+                : []
+        )
         {
             yield return $"the data of {component} is still in a Btrfs image, which the new release does not enlarge. "
                 + $"'{Suggestion.Restart.For(component)}' moves it to the plain disk.";

@@ -15,30 +15,66 @@ internal sealed class StorageManager(ClusterSession session, AgentPaths paths, I
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan CommandTimeout = TimeSpan.FromDays(1);
 
+    /// <summary>After a reboot, the guard lists a container as running until the engine has removed it.</summary>
+    private static readonly TimeSpan IdleTimeout = TimeSpan.FromSeconds(5);
+
+    private static readonly TimeSpan IdlePollInterval = TimeSpan.FromMilliseconds(100);
+
+    private readonly Dictionary<string, string?> _loggedErrors = new(StringComparer.Ordinal);
+
     /// <summary>Repeats a failed mount, and deletes the history in a former image as it expires.</summary>
     public PeriodicTask Periodic => new("maintaining snapshot storage", CheckInterval, async cancel =>
         {
-            foreach (var storage in SnapshotStorage.All(paths.Homes).Where(StorageProcess.NeedsMaintenance))
+            var all = SnapshotStorage.All(paths.Homes);
+            foreach (var storage in all.Where(StorageProcess.NeedsMaintenance))
             {
                 await RunAsync(storage, StorageAction.Maintain, cancel);
             }
+
+            session.Problems.RemoveWhere(warning =>
+                warning.Kind == NodeWarningKind.SnapshotStorageFailed && !all.Any(storage => storage.Component == warning.Subject)
+            );
         });
 
-    /// <summary>Until this has ended, nothing may use the data, and the node would report that it does not have it.</summary>
+    /// <summary>
+    /// Until this has ended, nothing may use the data, and the node must not report. A long silence would cost running instances
+    /// their leases and routes, so a node that has any only mounts its images.
+    /// </summary>
     public async Task ConvertAllAsync(CancellationToken cancel)
     {
-        foreach (var storage in SnapshotStorage.All(paths.Homes))
+        var all = SnapshotStorage.All(paths.Homes);
+        var converts = all.Any(storage => storage.Exists) && await IsIdleAsync(cancel);
+        if (converts)
         {
-            if (storage.Exists)
+            session.Context.Logger.LogInformation("Moving data from Btrfs images to the plain disk. Instances start afterwards.");
+        }
+
+        foreach (var storage in all)
+        {
+            await RunAsync(storage, converts ? StorageAction.Convert : StorageAction.Maintain, cancel);
+        }
+    }
+
+    private async Task<bool> IsIdleAsync(CancellationToken cancel)
+    {
+        for (var deadline = Deadline.In(IdleTimeout); !deadline.IsExpired; )
+        {
+            try
             {
-                session.Context.Logger.LogInformation(
-                    "Moving the data of {Component} from its image to the plain disk. Instances start afterwards.",
-                    storage.Component
-                );
+                if ((await driver.ListAsync(cancel)).All(run => run.End is not null))
+                {
+                    return true;
+                }
+            }
+            catch (DriverException)
+            {
+                // The guard may still be starting.
             }
 
-            await RunAsync(storage, StorageAction.Convert, cancel);
+            await Task.Delay(IdlePollInterval, TimeProvider.System, cancel);
         }
+
+        return false;
     }
 
     private async Task RunAsync(SnapshotStorage storage, StorageAction action, CancellationToken cancel)
@@ -47,15 +83,15 @@ internal sealed class StorageManager(ClusterSession session, AgentPaths paths, I
         if (storage.Exists && !storage.NeedsMount)
         {
             var reason = error is null ? "" : $" ({error})";
-            error =
-                $"the data stays in an image that cannot grow{reason}. It moves out when the daemon starts and the project is stopped";
+            error = $"the data stays in an image that cannot grow{reason}. It moves out when the node reboots";
         }
 
-        if (error is not null)
+        if (error is not null && error != _loggedErrors.GetValueOrDefault(storage.Component))
         {
             session.Context.Logger.LogWarning("Snapshot storage of {Component}: {Reason}", storage.Component, error);
         }
 
+        _loggedErrors[storage.Component] = error;
         var warning = new NodeWarning(NodeWarningKind.SnapshotStorageFailed, storage.Component) { Detail = error ?? "" };
         session.Problems.Set($"storage of {storage.Component}", error is null ? null : warning);
     }

@@ -27,6 +27,7 @@ internal sealed class StorageProcess(AgentPaths paths, SnapshotStorage storage)
 
     public static bool NeedsMaintenance(SnapshotStorage storage) =>
         storage.NeedsMount
+        || Directory.Exists(storage.Plain)
         || (
             !storage.Exists
             && (
@@ -71,7 +72,7 @@ internal sealed class StorageProcess(AgentPaths paths, SnapshotStorage storage)
         DurableFile.CreateFolder(storage.Files);
         using var exclusive = LockFile.TryAcquire($"{storage.Files}/lock", out _)
             ?? throw new IOException("another process is changing the snapshot storage");
-        Mount();
+        Recover();
         if (action == StorageAction.Convert && storage.Exists)
         {
             Convert();
@@ -80,6 +81,18 @@ internal sealed class StorageProcess(AgentPaths paths, SnapshotStorage storage)
         if (!storage.Exists)
         {
             Remove();
+        }
+    }
+
+    private void Recover()
+    {
+        Mount();
+        if (storage.Exists)
+        {
+            // An unfinished copy, its manifests and the snapshots that detected changes would keep the data of erased users.
+            CopyStore.Delete(storage.Plain);
+            CopyStore.Delete($"{storage.Folder}/{AgentPaths.SnapshotReferencesName}");
+            Array.ForEach(Directory.GetFiles(storage.Files, "*.manifest"), File.Delete);
         }
     }
 
@@ -132,10 +145,6 @@ internal sealed class StorageProcess(AgentPaths paths, SnapshotStorage storage)
 
     private void Convert()
     {
-        // An earlier copy, its manifests and the snapshots that detected changes may have the data or the names of erased users.
-        CopyStore.Delete(storage.Plain);
-        CopyStore.Delete($"{storage.Folder}/{AgentPaths.SnapshotReferencesName}");
-        Array.ForEach(Directory.GetFiles(storage.Files, "*.manifest"), File.Delete);
         RequireUnused();
 
         // After the unmount, no program can reach the data by its path.
@@ -154,11 +163,7 @@ internal sealed class StorageProcess(AgentPaths paths, SnapshotStorage storage)
         }
         finally
         {
-            Mount();
-            if (storage.Exists)
-            {
-                CopyStore.Delete(storage.Plain);
-            }
+            Recover();
         }
     }
 

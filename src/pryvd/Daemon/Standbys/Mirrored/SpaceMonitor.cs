@@ -110,7 +110,6 @@ internal sealed class SpaceMonitor(ClusterSession session, AgentPaths paths, IDr
         return report;
     }
 
-    /// <summary>Snapshot storage counts with the space by which it can grow.</summary>
     private Dictionary<string, DiskSpace> FindOwnDisks(List<Assignment> mirrored)
     {
         var (device, disks) = (FileStat.FromPath($"{paths.Homes}/.")?.Device, new Dictionary<string, DiskSpace>());
@@ -119,12 +118,7 @@ internal sealed class SpaceMonitor(ClusterSession session, AgentPaths paths, IDr
             var folder = paths.HomesOf(component);
             if (FileStat.FromPath($"{folder}/.") is { } stat && stat.Device != device)
             {
-                var usable = new DataDisk(folder);
-                disks[component] = FileSystem.SpaceOf(folder) with
-                {
-                    Bytes = usable.TotalSize,
-                    FreeBytes = usable.AvailableFreeSpace,
-                };
+                disks[component] = FileSystem.SpaceOf(folder);
             }
         }
 

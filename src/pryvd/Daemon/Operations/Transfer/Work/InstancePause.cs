@@ -59,8 +59,7 @@ internal sealed class InstancePause(IDriver driver, InstanceId instance, TimeSpa
         var advice =
             FileSystem.KindOf(home) == FileSystemKind.Btrfs
                 ? "Raise the limit, or move the project to another node and back. Its data folder then becomes a Btrfs "
-                    + "subvolume with instant snapshots, unless that folder contains mount points. With a standby and fewer "
-                    + "than 50,000 files, a restart is enough"
+                    + "subvolume with instant snapshots, unless that folder contains mount points"
                 : "Raise the limit, or run 'pryvd node use-btrfs' on the project's node. Btrfs takes instant snapshots "
                     + "of any size, but can halve a busy database's throughput";
         return new SnapshotException(
