@@ -61,7 +61,7 @@ public sealed class GrownProjectTests(ITestOutputHelper output) : ShopTest(outpu
     private async Task ShrinkAsync()
     {
         Shop.WriteCode("v1");
-        Shop.WriteCompose(isGrown: false);
+        Shop.WriteCompose(isGrown: false, standby: "standby: none");
         (await DeployAsync()).Ok();
         Assert.Equal("shop/0", Assert.Single(await InstancesAsync()).Id);
     }

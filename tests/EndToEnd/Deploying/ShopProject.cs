@@ -80,11 +80,12 @@ internal sealed class ShopProject
 
     public string ComposeFile { get; }
 
-    public void WriteCompose(bool isGrown) =>
+    /// <param name="standby">The line of a project that is not grown. Without one, a cluster gives it the default standby.</param>
+    public void WriteCompose(bool isGrown, string standby = "") =>
         File.WriteAllText(
             ComposeFile,
             Compose
-                .Replace("@STANDBY", isGrown ? "standby: 1m" : "", StringComparison.Ordinal)
+                .Replace("@STANDBY", isGrown ? "standby: 1m" : standby, StringComparison.Ordinal)
                 .Replace("@NODES", isGrown ? "x-pryvd: { nodes: 3 }" : "", StringComparison.Ordinal)
         );
 
