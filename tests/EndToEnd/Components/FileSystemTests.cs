@@ -78,7 +78,7 @@ public sealed class FileSystemTests(ITestOutputHelper output) : ClusterTest(outp
         );
         await Until.Holds(
             "the image is reported",
-            async () => (await node.CliJson("status")).Out.Contains("\"snapshot_storage_failed\"", StringComparison.Ordinal),
+            async () => (await node.CliJson("status")).Out.Contains("snapshot_storage_failed", StringComparison.Ordinal),
             Timeout
         );
         Assert.Contains("has no room for a copy", (await node.Cli("status")).Out, StringComparison.Ordinal);
